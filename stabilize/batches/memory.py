@@ -15,7 +15,7 @@ from stabilize.video.image_sequence import DEFAULT_FPS, image_size
 from stabilize.video.probe import probe
 
 BASE_BYTES = 130 << 20  # includes 30 MB of frames that wait for the choice of the world
-BYTES_PER_PX, BYTES_PER_PX_FILLED = 300, 400
+BYTES_PER_PX, BYTES_PER_PX_BORROWING, BYTES_PER_PX_FILLED = 300, 350, 400
 NETWORK_BYTES = 3 << 29  # of PyTorch and a network for optical flow
 REFINEMENT_BYTES = 200 << 20  # of one window of `--quality high`, at any frame size
 DEBLUR_BYTES = 120 << 20  # of the spectra and working images of a few threads, at any frame size
@@ -38,7 +38,8 @@ def memory_bytes(job: Job) -> int:
         pixels, interval_s = _frame_format(job)
     except StabilizeError:
         return BASE_BYTES
-    per_px = BYTES_PER_PX if job.config.path.output_border == "crop" else BYTES_PER_PX_FILLED
+    per_px_cropped = BYTES_PER_PX_BORROWING if job.config.path.borrow_limit else BYTES_PER_PX
+    per_px = per_px_cropped if job.config.path.output_border == "crop" else BYTES_PER_PX_FILLED
     network = 0 if job.config.motion.flow in (*CLASSICAL_SOURCES, "none") else NETWORK_BYTES
     refinement = REFINEMENT_BYTES if job.config.fuse.quality == "high" else 0
     keeps_images = job.config.path.tripod or job.config.motion.subject is not None

@@ -42,7 +42,7 @@ Mask = Annotated[
     typer.Option(
         "--mask",
         metavar="FILE",
-        help="Also write a mask video, for outpainting: white is the current frame, grey (128) is filled from other "
+        help="Also write a mask video: white is the current frame, grey (128) is borrowed or filled from other "
         "frames, and black is synthesised.",
     ),
 ]

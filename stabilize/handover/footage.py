@@ -12,7 +12,7 @@ from stabilize.fusion.depth.structure.video import video_trajectory
 from stabilize.handover.placement import Fit, Placement, fit_placement
 from stabilize.notes import handover as handover_notes
 from stabilize.notes.note import as_notes
-from stabilize.notes.path import without_full_frame
+from stabilize.notes.path import borrowing_ignored, without_full_frame
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
@@ -40,7 +40,7 @@ class Footage:
 
     Formats need different stages: one that exports only the motion must not fail because no path can be solved.
     An exporter therefore calls `analyse`, `synchronise` or `solve`. Each includes the earlier stages, and none of
-    them runs twice with the same settings.
+    them runs twice with the same settings. A path is solved with a plain crop, which borrows no strips.
 
     Args:
         info: The input video.
@@ -63,8 +63,11 @@ class Footage:
         if (saved := saved_path or saved_motion) is not None:
             config = with_saved_projection(config, saved.geometry)
         plan = plan_run(info, config, RunRequest(purpose="handover", gyro=gyro, cached=True))
-        self.plan, self.info, self.config, self.progress = plan, plan.info, plan.config, progress
         self.notes: tuple[str, ...] = ()
+        if saved_path is None and plan.config.path.has_own_borrow_limit:
+            self.notes += (borrowing_ignored("an export, because an editor warps each frame by itself"),)
+        plan = replace(plan, config=replace(plan.config, path=replace(plan.config.path, max_borrow=0.0)))
+        self.plan, self.info, self.config, self.progress = plan, plan.info, plan.config, progress
         self._run = Run(plan, progress, saved_motion=saved_motion)
         self._motion = saved_motion
         self._logs: Iterator[Candidate] | None = None

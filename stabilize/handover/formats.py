@@ -16,6 +16,7 @@ from stabilize.handover.gyroflow import gyroflow_files
 from stabilize.handover.placement import Fit
 from stabilize.notes import handover as handover_notes
 from stabilize.notes.messages import Message, Option
+from stabilize.path.measure import borrows
 from stabilize.pipeline.rules import require_analysis
 from stabilize.video.encode.sequence_writer import stale_image_warnings
 from stabilize.video.image_sequence import sequence_outputs
@@ -140,6 +141,19 @@ def export_files(footage: Footage, request: ExportRequest) -> list[ExportResult]
     for target in request.targets:
         if target.suffix.lower() == ".tum" or (target.suffix.lower() == ".trf" and request.trf is not None):
             require_analysis(footage.config, f"there is no measured motion for {target.name}")
+    # Inverse STmaps only read the stabilised video, whichever frames its pixels came from.
+    if footage.saved_path is not None and borrows(footage.saved_path) and not request.inverse:
+        raise UsageError(
+            Message(
+                "the saved path borrows strips from neighbouring frames, which an editor cannot do: solve it again "
+                "with ",
+                Option("--max-borrow", 0),
+                ", or give ",
+                Option("--motion"),
+                " instead of ",
+                Option("--path"),
+            )
+        )
     whole_frames = whole_frame_targets(request.targets)
     if whole_frames and footage.geometry.bars:
         raise UsageError(

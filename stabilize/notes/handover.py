@@ -24,7 +24,7 @@ def zoomed_to_fit(name: str, zoom: float, *, is_filled: bool) -> Note:
     text = f"{name} cannot hold {cause}, so it zooms in by up to {100 * (zoom - 1):.0f} % more to avoid empty edges"
     remedy = Message("solve the path with the default solver and ", Option("--model", "similarity"))
     if is_filled:
-        crop, black = Option("--border", "crop"), Option("--border", "black")
+        crop, black = Message(Option("--border", "crop"), " ", Option("--max-borrow", 0)), Option("--border", "black")
         remedy = Message("solve the path with ", crop, ", or with ", black, " to fill the edges yourself")
     return Note("export_zoomed", "warning", text, remedy=remedy)
 

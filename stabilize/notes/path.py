@@ -14,6 +14,7 @@ FULL_FRAME, TRIPOD = Option("--full-frame", True), Option("--tripod", True)
 SUGGESTIONS = (
     "crop_limit_binds",
     "smaller_crop_suffices",
+    "edges_unmeasured",
     "single_object",
     "sharpness_flickers",
     "near_objects_bob",
@@ -126,6 +127,17 @@ def crop_limit_binds(option: str = FULL_FRAME) -> Note:
 def smaller_crop_suffices(option: str) -> Note:
     """A trial with a lower crop limit was as steady."""
     return Note("smaller_crop_suffices", "note", "less crop would be about as steady", Message("try ", option))
+
+
+def edges_unmeasured() -> Note:
+    """The crop is at its limit, and an earlier or imported motion does not say where strips can be borrowed."""
+    text = "this motion has no measurement of the frame's edges, so the crop borrows nothing from neighbouring frames"
+    return Note("edges_unmeasured", "note", text, "a new `stabilize analyze` gives the crop more room")
+
+
+def borrowing_ignored(obstacle: str) -> Note:
+    """`--max-borrow` was given for a run that cannot borrow."""
+    return Note("ignored_setting", "warning", Message(Option("--max-borrow"), " has no effect with ", obstacle))
 
 
 def near_objects_bob() -> Note:

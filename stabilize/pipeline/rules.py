@@ -74,9 +74,6 @@ def check_rules(
         (RENDER, render.uncropped and (render.no_enlarge or request.mask),
          Message(Option("--uncropped", True), " cannot be used with ", Option("--no-upscale", True), " or ",
                  Option("--mask"), ": remove one of them")),
-        (RUN, request.mask and border == "crop",
-         Message(Option("--mask"), " marks filled borders, and a cropped output has none: add ",
-                 Option("--full-frame", True), " or ", Option("--frame", "expand"))),
         (RENDER, hyperlapse and (render.slow != 1 or render.speed != 1),
          Message(Option("--hyperlapse"), " sets the speed itself: remove ", Option("--slow"), " and ",
                  Option("--speed"))),
@@ -129,6 +126,7 @@ def check_log_only(config: Config) -> None:
         (motion.subject is not None, Option("--subject")),
         (path.steady == "subject", Option("--stabilize-on", "subject")),
         (path.center, Option("--center")),
+        (path.has_own_borrow_limit, Option("--max-borrow")),
         (motion.ignore is not None, Option("--ignore")),
         (motion.track_region is not None, Option("--track-region")),
         (motion.scene != "auto", Option("--scene", motion.scene)),
@@ -184,6 +182,7 @@ def check_model(config: Config, *, stereo: bool) -> None:
         (path.solver not in (LEAST_SQUARES, "online"), Option("--solver", path.solver), "chooses its own kind of warp"),
         (config.fuse.quality == "high", Option("--quality", "high"), "bends the frame locally"),
         (path.lens_correction > 0, Option("--lens-correction"), "bends the frame"),
+        (path.has_own_borrow_limit, Option("--max-borrow"), "adds pixels of other frames"),
         (only_shifts and path.horizon_deg is not None, Option("--horizon"), "rotates the frame"),
         (
             only_shifts and crop_varies and path.output_border == "crop",
@@ -216,6 +215,9 @@ def check_lock(config: Config) -> None:
         if applies:
             reason = ", which would move the view: remove one of them"
             raise UsageError(Message(Option("--lock-at"), " cannot be used with ", option, reason))
+    if path.has_own_borrow_limit:
+        reason = ", which adds pixels of other frames: remove one of them"
+        raise UsageError(Message(Option("--lock-at"), " cannot be used with ", Option("--max-borrow"), reason))
 
 
 def check_quality(config: Config, stereo: bool | None) -> None:

@@ -17,7 +17,7 @@ FLAT_ONLY = Message("it needs flat frames, so write a ", Option("--view"), " fir
 UNSUPPORTED: dict[str, str] = {
     name: reason
     for reason, names in (
-        (NO_CROP, "path.max_crop path.zoom path.frame path.border path.max_fill path.max_invented"),
+        (NO_CROP, "path.max_crop path.max_borrow path.zoom path.frame path.border path.max_fill path.max_invented"),
         (NO_CROP, "render.fill_net render.no_stretch"),
         (NO_CROP, "render.uncropped render.no_enlarge render.remove_bars decode.active_area"),
         (NO_LENS, "gyro.lens gyro.focal_px gyro.ois gyro.readout_ms path.lens_correction"),
@@ -33,6 +33,7 @@ UNSUPPORTED: dict[str, str] = {
 }
 HARMLESS_VALUES: dict[str, Any] = {
     "path.solver": "rotation",
+    "path.max_borrow": 0,
     "path.steady": "background",
     "gyro.ois": "off",
     "decode.active_area": "off",

@@ -12,6 +12,7 @@ LIVE_SETTINGS: dict[str, tuple[tuple[Any, ...], str]] = {
     "path.solver": (("online",), "every solver except online needs the whole video"),
     "path.frame": (("same",), CROPPED),
     "path.border": ((None, "crop"), CROPPED),
+    "path.max_borrow": ((0,), "each frame is warped by itself"),
     "path.max_fill": ((), CROPPED),
     "path.max_invented": ((None,), CROPPED),
     "path.lock_at_s": ((None,), "the view must fit future frames"),

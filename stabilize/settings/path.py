@@ -243,7 +243,7 @@ class PathConfig(Settings):
             "--border",
             none=Message("crop, or fill with ", Option("--frame", "expand")),
             choices={
-                "crop": "zoom in until none is visible",
+                "crop": "zoom in until none is visible, except for a thin strip that neighbouring frames supply",
                 "fill": "fill them from neighbouring frames",
                 "black": "leave them black, or transparent if the video has alpha",
                 "mirror": "mirror the frame",
@@ -393,6 +393,11 @@ class PathConfig(Settings):
         """The `max_borrow` in effect. It is 0 unless the default solver crops with a mesh, and without `lock_at_s`."""
         is_default_warp = self.solver == LEAST_SQUARES and self.model == "mesh" and self.lock_at_s is None
         return self.max_borrow if is_default_warp and self.output_border == "crop" else 0.0
+
+    @property
+    def has_own_borrow_limit(self) -> bool:
+        """Whether `max_borrow` is neither the default nor 0. Only then is it an error that it does not apply."""
+        return self.max_borrow not in (0, MAX_BORROW)
 
     @property
     def invented_limit(self) -> float | None:

@@ -18,10 +18,11 @@ from stabilize.settings.overrides import updated
 
 # `live` refuses the other settings that it does not support.
 IGNORED_LIVE = {
-    *("path.solver", "path.max_fill", "path.lens_correction", "path.horizon_deg"),
+    *("path.solver", "path.max_borrow", "path.max_fill", "path.lens_correction", "path.horizon_deg"),
     *("render.deblur", "render.restore", "render.fill_net", "render.no_enlarge"),
     *("render.slow", "render.speed", "render.fps", "render.hyperlapse", "render.variable_rate"),
 }
+IGNORED_FOR_SEQUENCES = IGNORED_LIVE - {"path.max_borrow"}
 
 
 def array_settings(config: Config) -> Config:
@@ -44,7 +45,7 @@ def sequence_settings(config: Config) -> Config:
     Programs rely on one output frame per input frame, and pass settings whose logs or networks they do not have.
     """
     names = [entry.name for entry, _ in unsupported_live_settings(config)]
-    ignored = [name for name in names if name in IGNORED_LIVE or name.startswith("part.")]
+    ignored = [name for name in names if name in IGNORED_FOR_SEQUENCES or name.startswith("part.")]
     config = _reset(config, {name: live_notes.ignored_for_sequence(name) for name in ignored})
     decode = replace(array_settings(config).decode, deinterlace="off", active_area=config.decode.active_area)
     return without_idle_networks(replace(config, decode=decode))

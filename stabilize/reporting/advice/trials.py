@@ -30,6 +30,8 @@ def shake_ratios(
     so that nothing is suggested and the run goes on.
     """
     camera, start_s = _excerpt(path.camera, frame)
+    # A trial has no `lock_at_s`, and must not borrow where the real path could not.
+    config, changed = (replace(one, max_borrow=path.max_borrow) for one in (config, changed))
     quick = replace(parameters, objective=replace(parameters.objective, rounds=ROUNDS))
     try:
         before, after = (_shakes(camera, counted_from(one, start_s), quick) for one in (config, changed))

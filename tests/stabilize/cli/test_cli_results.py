@@ -81,10 +81,9 @@ def test_masks_are_written_beside_a_larger_output(clip, cli):
     )
 
 
-@pytest.mark.parametrize("words", [("--frame", "expand", "--border", "crop"), ("--mask", "mask.mkv")])
-def test_what_a_cropped_output_cannot_have_is_refused_before_any_work(words, clip, cli):
-    result = cli("run", clip, *words)
-    assert result.code == 2 and words[0] in result.err
+def test_what_a_cropped_output_cannot_have_is_refused_before_any_work(clip, cli):
+    result = cli("run", clip, "--frame", "expand", "--border", "crop")
+    assert result.code == 2 and "--frame" in result.err
     assert os.listdir(clip.parent) == ["clip.mp4"]
 
 

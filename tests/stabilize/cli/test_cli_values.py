@@ -15,6 +15,7 @@ WRITTEN = [
     ("--max-crop 10%", "path", "max_crop", 0.1),
     ("--set path.max_crop=0.7%", "path", "max_crop", 0.007),
     ("--max-crop 0:10%,3:0.2", "path", "max_crop", [[0.0, 0.1], [3.0, 0.2]]),
+    ("--max-borrow 2%", "path", "max_borrow", 0.02),
     ("--max-fill 5%", "path", "max_fill", 0.05),
     ("--lens-correction 100%", "path", "lens_correction", 1.0),
     ("--strength 50%", "path", "strength", {"x": 0.5, "y": 0.5, "roll": 0.5}),
