@@ -22,6 +22,9 @@ from stabilize.runtime.spool import chunks
 MATCH_PARTS = (6, 8)  # rows and columns of the cells of a frame over which point matches are spread evenly
 # The optional fields of `Motion` that hold one value from 0 to 1 for each pair.
 PAIR_FRACTIONS = ("texture", "overlay", "error", "duplicate", "transition", "ambiguity", "rattle", "contrast")
+EDGE_SEGMENTS = 48  # equal parts of the frame's outline, 12 on each side, clockwise from the top left corner
+EDGE_LAG_S = 0.14  # longest time between the two frames that `Motion.edge_change` compares, unless they are neighbours
+EDGE_UNKNOWN = 255  # the `Motion.edge_change` of what could not be compared
 AREA_RATIO_MIN, AREA_RATIO_MAX = 1e-3, 1e3  # limits of the factor by which a plausible motion scales any small area
 SHIFT_UNITS_MAX = 16.0  # largest distance by which a plausible motion moves a corner of the frame
 _IDENTITY = np.eye(3)
@@ -174,6 +177,12 @@ class Motion:
     """
     contrast: Float32 | None = None
     """(n-1,) standard deviation of the later frame's coarse gray levels, over their range. None in old files."""
+    edge_change: UInt8 | None = None
+    """(n-1, 48) gray levels by which the image near each segment of the frame's outline departs from the motion.
+
+    It compares the later frame of each pair with one up to 0.14 s earlier; 255 means unknown. The crop borrows strips
+    only where it is low. None in old files, and for live, 360-degree and 3-D video and video with alpha.
+    """
 
     def __post_init__(self) -> None:
         frames = len(self.timeline)
@@ -195,6 +204,8 @@ class Motion:
             if (values := getattr(self, name)) is not None:
                 check_array(values, name, np.float32, (pairs,))
                 require_all((values >= 0) & (values <= 1), f"{name} must be 0 to 1")
+        if self.edge_change is not None:
+            check_array(self.edge_change, "edge_change", np.uint8, (pairs, EDGE_SEGMENTS))
         if self.match_residual is not None:
             check_array(self.match_residual, "match_residual", np.float16, (pairs, *MATCH_PARTS, 2))
             for part in chunks(pairs, self.match_residual):  # the array may be on disk

@@ -88,7 +88,7 @@ def without_duplicates(motion: Motion, distinct: Index) -> Motion:
         matches=no_matches(),
         subject=select_subject(motion.subject, distinct),
         focus=None if motion.focus is None else motion.focus[distinct],
-        **_take_fields(motion, (*MOTION_PAIR_ARRAYS, "match_residual"), pairs_into_distinct),
+        **_take_fields(motion, (*MOTION_PAIR_ARRAYS, "match_residual", "edge_change"), pairs_into_distinct),
     )
 
 

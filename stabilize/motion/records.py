@@ -9,6 +9,7 @@ from numpy.typing import DTypeLike, NDArray
 
 from stabilize.core import MATCH_PARTS, PAIR_FRACTIONS, FrameGeometry, Motion, Subject, Timeline, UInt8, shots_of
 from stabilize.core.matches import Matches
+from stabilize.core.motion import EDGE_SEGMENTS, EDGE_UNKNOWN
 from stabilize.errors import MotionError
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.layers.subject import subject_as_seen, subject_of
@@ -34,6 +35,7 @@ PAIR = np.dtype(
         ("residual", np.float32),
         ("H_next_prev", np.float64, (3, 3)),
         ("followed", FOLLOWED),
+        ("edge_change", np.uint8, (EDGE_SEGMENTS,)),
         *((name, np.float32) for name in PAIR_FRACTIONS),
     ]
 )
@@ -123,6 +125,7 @@ class Records:
             matches=Matches(**{name: matches[name] for name in MATCH.names or ()}),
             subject=subject,
             has_key_frames=None,  # the records do not say how the frames were tracked
+            edge_change=pairs["edge_change"] if (pairs["edge_change"] < EDGE_UNKNOWN).any() else None,
         )
 
 
@@ -204,6 +207,7 @@ def pair_row(frame: FrameMotion) -> tuple[Any, ...]:
     return (
         *fit,
         _followed_row(frame.followed),
+        EDGE_UNKNOWN if frame.edge_change is None else frame.edge_change,
         frame.texture,
         frame.overlay,
         min(motion.error, 1),

@@ -10,6 +10,7 @@ import numpy as np
 
 from stabilize.core import FrameGeometry, UInt8
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S
+from stabilize.motion.edge_change import EdgeMeter
 from stabilize.motion.fitting.camera import CameraEstimator
 from stabilize.motion.fitting.still import StillFilter
 from stabilize.motion.layers.assignment import LayerAssigner
@@ -116,7 +117,9 @@ class MotionStream:
         point = config.subject_point
         self._tracker = None if point is None else ObjectTracker(geometry, point, is_whole, parameters)
         self._untracked: deque[UInt8] = deque()  # frames whose motion is not final
-        net = people_net() if is_whole and not geometry.is_sphere else None  # live video has no time for it
+        is_thorough = is_whole and not geometry.is_sphere  # live video has no time for people, and borrows no strips
+        net = people_net() if is_thorough else None
+        self._edges = EdgeMeter(geometry, tick_s) if is_thorough else None
         self._outliner = None if net is None else Outliner(net, geometry.rotation, parameters)
         self._half_extent = geometry.half_extent
         self._px_per_unit = geometry.half_long_px
@@ -160,6 +163,8 @@ class MotionStream:
             self._untracked.append(one.picture.gray)
         if self._outliner is not None:
             self._outliner.see(one.picture.gray)
+        if self._edges is not None:
+            self._edges.see(one)
         if self._last is not None and one.matches is None:
             if self._point_tracker is None:
                 self._point_tracker = Tracker(SOURCES[self._config.flow], self._config.device, self._tracker_parameters)
@@ -182,6 +187,8 @@ class MotionStream:
             log_pair(frame, self._time_s(frame.pts), self._px_per_unit)
         if self._observed:
             frames = [replace(frame, tracked=self._tracked.pop(frame.pts, None)) for frame in frames]
+        if self._edges is not None:
+            frames = [self._edges.measured(frame) for frame in frames]
         return self._followed(frames)
 
     def _followed(self, frames: list[FrameMotion]) -> list[FrameMotion]:

@@ -193,7 +193,10 @@ class Analyser:
         motion = collect(
             frames, self.geometry, self.info.video.time_base, on_frame, causal=causal, parameters=self.parameters
         )
-        return replace(motion, has_key_frames=self.config.motion.reference)
+        # Strips from other moments would have a false disparity, and the analysis does not see an alpha channel.
+        is_plain = self.info.video.stereo is None and not self.info.video.layout.has_alpha
+        edge_change = motion.edge_change if is_plain else None
+        return replace(motion, has_key_frames=self.config.motion.reference, edge_change=edge_change)
 
     def warnings(self, motion: Motion) -> tuple[str, ...]:
         """Return the warnings that are not about the input."""

@@ -16,6 +16,7 @@ from stabilize.core import MATCH_PARTS, PAIR_FRACTIONS, Float16, FrameGeometry, 
 from stabilize.core.checks import require
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
+from stabilize.core.motion import EDGE_SEGMENTS
 from stabilize.core.source import SourceVideo
 from stabilize.errors import MotionError, file_errors
 from stabilize.files.fingerprints import size_and_hash
@@ -33,6 +34,7 @@ MOTION_ARRAYS = ("H_next_prev", "mesh", "status", "model", "coverage", "residual
 MATCH_ARRAYS = tuple(f.name for f in fields(Matches))  # stored as matches_pair and so on
 SUBJECT_COLUMNS = {"step": (4,), "centre": (2,), "share": (), "weight": ()}  # stored as subject_step and so on
 NO_MATCH_RESIDUAL = np.zeros((0, *MATCH_PARTS, 2), np.float16)
+NO_EDGE_CHANGE = np.zeros((0, EDGE_SEGMENTS), np.uint8)
 NO_FRACTIONS = np.zeros(0, np.float32)  # stored where one of `PAIR_FRACTIONS` is unknown
 SCHEMA_1_MESH = 10, 17  # rows and columns of nodes, whichever side of the frame is the longer
 
@@ -137,8 +139,13 @@ def _schema_9(archive: Archive) -> None:
     archive.header["has_key_frames"] = None
 
 
+def _schema_11(archive: Archive) -> None:
+    """Migrate from schema 10, which did not measure the change along the frame's edge."""
+    archive.add("edge_change", NO_EDGE_CHANGE)
+
+
 MOTION = FileKind(
-    10,
+    11,
     "a motion file saved by `stabilize analyse`",
     "analyse the video again",
     "H_next_prev",
@@ -152,6 +159,7 @@ MOTION = FileKind(
         7: partial(_add_fractions, ("ambiguity", "rattle")),
         8: _schema_9,
         9: partial(_add_fractions, ("contrast",)),
+        10: _schema_11,
     },
 )
 
@@ -163,6 +171,7 @@ def save_motion(motion: Motion, path: PathLike, source: Fingerprint | None = Non
     arrays |= _subject_arrays(motion.subject)
     arrays["subject_cover"] = _cover_array(motion.subject, motion.mesh_shape)
     arrays["match_residual"] = NO_MATCH_RESIDUAL if motion.match_residual is None else motion.match_residual
+    arrays["edge_change"] = NO_EDGE_CHANGE if motion.edge_change is None else motion.edge_change
     for name in PAIR_FRACTIONS:
         arrays[name] = NO_FRACTIONS if getattr(motion, name) is None else getattr(motion, name)
     header = video_header(motion.timeline, motion.geometry, source) | {"has_key_frames": motion.has_key_frames}
@@ -178,7 +187,8 @@ def load_motion(path: PathLike) -> tuple[Motion, Fingerprint | None]:
         matches, subject = _read_matches(archive), _read_subject(archive, len(timeline), mesh)
         residual = archive.array("match_residual", np.float16, (None, *MATCH_PARTS, 2), len(timeline))
         fractions = {name: archive.array(name, np.float32, (None,), len(timeline)) for name in PAIR_FRACTIONS}
-        optional: dict[str, Any] = {name: values for name, values in fractions.items() if len(values)}
+        edges = {"edge_change": archive.array("edge_change", np.uint8, (None, EDGE_SEGMENTS), len(timeline))}
+        optional: dict[str, Any] = {name: values for name, values in (fractions | edges).items() if len(values)}
         has_key_frames = archive.header["has_key_frames"]
         require(isinstance(has_key_frames, bool | None), "has_key_frames must be true, false or null")
         motion = Motion(

@@ -15,7 +15,7 @@ from stabilize.motion.observation import FrameMotion, PairMatches, SubjectObserv
 from stabilize.motion.records import FOLLOWED, MATCH, NO_MATCHES, PAIR, match_rows, pair_row
 from stabilize.storage.archive import FileKind, read_archive, write_archive
 
-MOTION_PART = FileKind(5, "an analysis checkpoint", "run the command again", "frames")
+MOTION_PART = FileKind(6, "an analysis checkpoint", "run the command again", "frames")
 
 
 def save_motion_part(frames: Iterable[FrameMotion], geometry: FrameGeometry, file: Path) -> None:
@@ -67,6 +67,7 @@ def _frame(row: Any, matches: Any) -> FrameMotion:
         ambiguity=pair["ambiguity"],
         rattle=pair["rattle"],
         contrast=pair["contrast"],
+        edge_change=pair["edge_change"],
     )
 
 
