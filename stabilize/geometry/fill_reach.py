@@ -16,6 +16,11 @@ ANCHOR_INTERVAL_S = 1 / 6
 FRAMES_AHEAD_MAX = 48
 # While the output stands still, a mosaic of up to four more frames serves each section of a shot that is this long.
 MOSAIC_SECTION_S = 30.0
+# The strips of a crop come from fewer frames, because the default must stay small: about 18 are held at any frame rate.
+STRIP_NEAR_STEPS = (1, 2, 3)
+STRIP_REACH_S = 0.6
+STRIP_ANCHOR_INTERVAL_S = 0.1
+STRIP_FRAMES_AHEAD = 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,12 +33,14 @@ class FillReach:
     """Distance of the latest one."""
     anchor_every: int
     """A frame is an anchor if its index in the path is a multiple of this."""
+    near: tuple[int, ...] = NEAR_STEPS
+    """Distances of the near frames."""
 
     def offsets(self, index: int) -> list[int]:
         """Return the offsets from frame `index` to its neighbours, nearest first. Callers limit them to its shot."""
-        near = [sign * distance for distance in NEAR_STEPS for sign in (-1, 1)]
+        near = [sign * distance for distance in self.near for sign in (-1, 1)]
         within_reach = range(-self.before, self.after + 1)
-        far = [step for step in within_reach if abs(step) > NEAR_STEPS[-1] and (index + step) % self.anchor_every == 0]
+        far = [step for step in within_reach if abs(step) > self.near[-1] and (index + step) % self.anchor_every == 0]
         return near + sorted(far, key=abs)
 
 
@@ -42,3 +49,10 @@ def fill_reach(interval_s: float) -> FillReach:
     rate_hz = rate_factor(interval_s) / REFERENCE_INTERVAL_S
     frames = round(REACH_S * rate_hz)
     return FillReach(frames, min(frames, FRAMES_AHEAD_MAX), round(ANCHOR_INTERVAL_S * rate_hz))
+
+
+def strip_reach(interval_s: float) -> FillReach:
+    """Return the reach within which a crop borrows strips, like `fill_reach`."""
+    rate_hz = rate_factor(interval_s) / REFERENCE_INTERVAL_S
+    before, anchor_every = round(STRIP_REACH_S * rate_hz), round(STRIP_ANCHOR_INTERVAL_S * rate_hz)
+    return FillReach(before, STRIP_FRAMES_AHEAD, anchor_every, STRIP_NEAR_STEPS)

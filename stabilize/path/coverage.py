@@ -13,8 +13,9 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16, FrameGeometry
 from stabilize.core.checks import require
+from stabilize.core.motion import EDGE_SEGMENTS
 from stabilize.geometry.crop import border_points, half_span, output_span
-from stabilize.geometry.fill_reach import fill_reach
+from stabilize.geometry.fill_reach import FillReach, fill_reach
 from stabilize.geometry.frame_selection import Index, take_rows
 from stabilize.geometry.grid import sample
 from stabilize.geometry.similarity import Complex, complex_points, compose, inverse, to_complex
@@ -23,7 +24,7 @@ from stabilize.geometry.warp import Margin
 from stabilize.path.crop_solver.parameters import CoverageParameters
 from stabilize.runtime import spool
 
-RAYS = 48  # a multiple of 4; stored in path files
+RAYS = EDGE_SEGMENTS  # one through the middle of each; stored in path files
 TRUST_LEVELS = 3  # stored in path files
 RADIUS_MAX = 4.0  # beyond the widest border that the settings allow
 BISECTIONS = 9  # find the edge of the corridor to a fraction of a pixel
@@ -58,17 +59,29 @@ def ray_points(geometry: FrameGeometry) -> Float:
 def covered_radii(camera: CameraPath, parameters: CoverageParameters) -> Float16:
     """Return `Coverage.radius` for the neighbours within reach (`geometry.fill_reach`)."""
     radius: Float16 = spool.zeros((len(camera.timeline), TRUST_LEVELS, RAYS), np.float16)
+    reach = fill_reach(camera.timeline.interval_s)
     for shot in camera.shots:
         for chunk in spool.chunks(
             shot.stop, radius, camera.wobble, camera.mismatch, size=CHUNK_FRAMES, start=shot.start
         ):
-            frames = np.arange(chunk.start, chunk.stop)
-            neighbours = _neighbours(frames, shot, camera.timeline.interval_s)
-            first = neighbours.min()
-            steps = to_complex(camera.step[first : neighbours.max()])
-            to_neighbour = _relative_poses(steps, frames - first, neighbours - first)
-            radius[frames] = _radii(camera, frames, neighbours, to_neighbour, parameters)
+            outline, mismatch = neighbour_outlines(camera, np.arange(chunk.start, chunk.stop), shot, reach, parameters)
+            radius[chunk] = _trusted_radii(outline, mismatch, parameters)
     return radius
+
+
+def neighbour_outlines(
+    camera: CameraPath, frames: Index, shot: slice, reach: FillReach, parameters: CoverageParameters
+) -> tuple[Float, Float]:
+    """Return the radii (m, k, RAYS) that m frames of a shot and their neighbours cover, and the mismatch of each."""
+    by_phase = [reach.offsets(phase) for phase in range(reach.anchor_every)]
+    count = 1 + max(map(len, by_phase))
+    offsets = np.array([[0] * (count - len(row)) + row for row in by_phase])
+    neighbours = (frames[:, None] + offsets[frames % reach.anchor_every]).clip(shot.start, shot.stop - 1)
+    first = neighbours.min()
+    to_neighbour = _relative_poses(
+        to_complex(camera.step[first : neighbours.max()]), frames - first, neighbours - first
+    )
+    return _outlines(camera, frames, neighbours, to_neighbour, parameters)
 
 
 def mosaic_radii(camera: CameraPath, hold: slice, parameters: CoverageParameters) -> tuple[Float16, Float]:
@@ -85,24 +98,22 @@ def mosaic_radii(camera: CameraPath, hold: slice, parameters: CoverageParameters
     chosen = (centre[:, None] * diagonals).real.argmax(axis=0)
     frames = np.arange(hold.start, hold.stop)
     to_chosen = compose(from_first[chosen], inverse(from_first)[:, None])
-    radius = _radii(camera, frames, np.tile(frames[chosen], (len(frames), 1)), to_chosen, parameters)
+    outlines = _outlines(camera, frames, np.tile(frames[chosen], (len(frames), 1)), to_chosen, parameters)
+    radius = _trusted_radii(*outlines, parameters)
     roll, shift = np.angle(rotation_scale), rotation_scale * (centre.mean() - centre)
     return radius, np.column_stack([np.sin(roll - roll.mean()), shift.real, shift.imag])
 
 
-def _neighbours(frames: Index, shot: slice, interval_s: float) -> Index:
-    """Return each of m frames and its neighbours (m, k). The ends of the shot replace those beyond them."""
-    reach = fill_reach(interval_s)
-    by_phase = [reach.offsets(phase) for phase in range(reach.anchor_every)]
-    count = 1 + max(map(len, by_phase))
-    offsets = np.array([[0] * (count - len(row)) + row for row in by_phase])
-    return np.asarray(frames[:, None] + offsets[frames % reach.anchor_every]).clip(shot.start, shot.stop - 1)
+def _trusted_radii(outline: Float, mismatch: Float, parameters: CoverageParameters) -> Float16:
+    """Return the radii (m, TRUST_LEVELS, RAYS) of the neighbours (m, k, RAYS) that each level admits."""
+    levels = [(outline * (mismatch <= limit)).max(axis=1) for limit in parameters.mismatch_levels]
+    return np.stack(levels, axis=1).astype(np.float16)
 
 
-def _radii(
+def _outlines(
     camera: CameraPath, frames: Index, neighbours: Index, to_neighbour: Complex, parameters: CoverageParameters
-) -> Float16:
-    """Return the radii (m, TRUST_LEVELS, RAYS) that neighbours (m, k) cover, given the similarities (m, k, 2)."""
+) -> tuple[Float, Float]:
+    """Return the result of `neighbour_outlines` for any neighbours (m, k), given the similarities (m, k, 2)."""
     distance = np.abs(neighbours - frames[:, None])[..., None]
     points, sources = ray_points(camera.geometry), np.unique(neighbours)
     # A ray leaves a neighbour close to that neighbour's own ray, so the wobble there is a good approximation.
@@ -115,8 +126,7 @@ def _radii(
     difference = 0 if camera.mismatch is None else np.abs(camera.mismatch[neighbours] - camera.mismatch[frames, None])
     # Only a mosaic is further away than the reach. A standing camera returns, so its mismatch does not keep growing.
     mismatch = difference / np.maximum(distance / fill_reach(camera.timeline.interval_s).before, 1)
-    levels = [(outline * (mismatch <= limit)).max(axis=1) for limit in parameters.mismatch_levels]
-    return np.stack(levels, axis=1).astype(np.float16)
+    return outline, mismatch
 
 
 def _relative_poses(steps: Complex, frames: Index, neighbours: Index) -> Complex:

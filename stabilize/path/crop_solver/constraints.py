@@ -1,9 +1,7 @@
 """The constraints of one round, as linear inequalities for the change of a placement (see `crop_solver.objective`).
 
-The frame's edges and the crop limit are hard. A level horizon, a framed subject and a network's target are soft, so
-that there is a solution even where they do not fit into the frame.
-
-The *room* (n, 4) is how far the output may extend from the frame's centre to the right, bottom, left and top.
+The limits of the window's room (`crop_solver.room`) are hard. Leaving the frame within them has a price. A level
+horizon, a framed subject and a network's target are soft too, so that there is a solution even where they do not fit.
 """
 
 from collections.abc import Iterator
@@ -13,20 +11,19 @@ import numpy as np
 
 from stabilize.core import Float
 from stabilize.errors import SolveError
-from stabilize.geometry.crop import border_points, half_span, output_span
-from stabilize.geometry.turn import apply_turns
+from stabilize.geometry.crop import extents, half_span, output_span
 from stabilize.notes.messages import Message
 from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import Constraints
 from stabilize.path.crop_solver.objective import COMPONENTS, ROLL, SCALE, X, Y
+from stabilize.path.crop_solver.room import CORNERS, SAFETY_UNITS
 from stabilize.path.crop_solver.shrink import LESS_WOBBLE
 from stabilize.settings.keyframes import values_at
 
-# Space kept free at each side of the frame (0.13 px of 640), because the warp is checked only at sample points.
-SAFETY_UNITS = 4e-4
 # Smallest usable scale of the crop. If the wobble's margins leave less, the shot has no solution.
 SCALE_MIN = 0.3
 DERIVATIVE_STEP = 1e-7  # of the finite differences of the corners
+CORNER_SIDES = (np.arange(2) + 2 * (CORNERS < 0)).ravel()  # the side towards which the x and the y of each one point
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,9 +74,8 @@ def soft_ranges(data: SolverInput, frames: slice) -> Iterator[SoftRange]:
     framing, parameters = data.framing, data.parameters.framing
     output = output_span(data.camera.geometry, data.output_margin)
     for axis, component in enumerate((X, Y)):
-        middle, per_scale = framing.middle[frames, axis], output[axis] * data.is_cropped
-        slack = output[axis] - per_scale - framing.half[frames, axis]
-        yield SoftRange(component, middle, slack, parameters.box_weight, parameters.box_softness, per_scale)
+        middle, slack = framing.middle[frames, axis], -framing.half[frames, axis]
+        yield SoftRange(component, middle, slack, parameters.box_weight, parameters.box_softness, output[axis])
         if any(data.output_margin):
             yield SoftRange(component, middle, framing.slack_max[frames, axis], parameters.corridor_weight)
             yield SoftRange(component, middle, 0, parameters.corridor_middle_weight / span[axis], span[axis])
@@ -88,44 +84,64 @@ def soft_ranges(data: SolverInput, frames: slice) -> Iterator[SoftRange]:
             yield SoftRange(component, framing.centred[frames, axis], 0, weight)
 
 
-def to_pose(placement: Float, is_cropped: bool) -> Float:
-    """Convert a placement to crop poses (a, b, x, y). An output that is not cropped has the scale 1."""
-    scale, roll = placement[:, SCALE] if is_cropped else 1, placement[:, ROLL]
+def to_pose(placement: Float) -> Float:
+    """Convert a placement to crop poses (a, b, x, y)."""
+    scale, roll = placement[:, SCALE], placement[:, ROLL]
     return np.column_stack([scale * np.cos(roll), scale * np.sin(roll), placement[:, X:]])
 
 
-def smallest_scale(data: SolverInput, frames: slice, room: Float) -> Float:
-    """Return the lower bound (n,) of the scale: the user's limit, but low enough for a centred crop to fit the room.
+def smallest_scale(data: SolverInput, frames: slice, bound: Float) -> Float:
+    """Return the lower bound (n,) of the scale: the user's limit, but low enough for a centred window to fit.
+
+    `bound` (n, 4) is how far its corners may reach.
 
     Raises:
         SolveError: Not even a crop of SCALE_MIN fits.
     """
-    fitting = (room / np.tile(output_span(data.camera.geometry, data.output_margin), 2)).min(axis=1) - SAFETY_UNITS
+    fitting = (bound / np.tile(output_span(data.camera.geometry, data.output_margin), 2)).min(axis=1) - SAFETY_UNITS
     if fitting.min() < SCALE_MIN:
         raise SolveError(Message("the mesh correction leaves less than a third of the frame: ", LESS_WOBBLE))
-    return np.asarray(np.minimum(1 - (data.max_crop(frames) if data.is_cropped else 2 * data.config.max_fill), fitting))
+    return np.asarray(np.minimum(data.room.scale_min[frames], fitting))
 
 
-def frame_constraints(data: SolverInput, frames: slice, placement: Float, room: Float, scale_min: Float) -> Constraints:
-    """Keep the output's corners within the room, and the scale above its bound (n,).
+@dataclass(frozen=True, slots=True)
+class Corners:
+    """The corners of the window in n frames, linearised at a placement."""
 
-    An output that is not cropped keeps its size. A scale of 1 - s then widens the room by the fraction s instead, so a
-    border is paid for and limited just as a crop is.
-    """
-    span = output_span(data.camera.geometry, data.output_margin)
-    corners = border_points(span, 2)
-    # A filled border is limited in the rectified frame, without any change of perspective.
-    lens = data.camera.lens[frames] if data.is_cropped and data.camera.lens is not None else None
+    scale: Float
+    """(n,) scale of that placement."""
+    outward: Float
+    """(n, 8) x and y of each corner, positive outwards."""
+    rows: Float
+    """(n, 8, 4) their derivatives."""
 
-    def reach(trial: Float) -> Float:
-        """Return the x and y (n, 8) of the corners, positive outwards."""
-        return (np.sign(corners) * apply_turns(corners, to_pose(trial, data.is_cropped), lens)).reshape(len(trial), -1)
+    @classmethod
+    def at(cls, data: SolverInput, frames: slice, placement: Float) -> Corners:
+        """Return the corners at a placement (n, 4)."""
 
-    reached, room, scale = reach(placement), room[:, (np.arange(2) + 2 * (corners < 0)).ravel()], placement[:, [SCALE]]
-    rows = np.zeros((len(placement), corners.size + 1, len(COMPONENTS)))
-    for component, change in enumerate(DERIVATIVE_STEP * np.eye(len(COMPONENTS))):
-        rows[:, :-1, component] = (reach(placement + change) - reached) / DERIVATIVE_STEP
-    rows[:, -1, SCALE] = -1
-    if not data.is_cropped:
-        rows[:, :-1, SCALE], room = room, room * (2 - scale)
-    return Constraints(rows, np.column_stack([room - reached, scale[:, 0] - scale_min]))
+        def outward(trial: Float) -> Float:
+            return (CORNERS * data.room.corners(data.camera, to_pose(trial), frames)).reshape(len(trial), -1)
+
+        present, changes = outward(placement), DERIVATIVE_STEP * np.eye(len(COMPONENTS))
+        rows = np.stack([(outward(placement + change) - present) / DERIVATIVE_STEP for change in changes], axis=-1)
+        return cls(placement[:, SCALE], present, rows)
+
+    @property
+    def reached(self) -> Float:
+        """(n, 4) how far they extend to the right, bottom, left and top."""
+        return extents(self.outward.reshape(-1, *CORNERS.shape) * CORNERS)
+
+    def within(self, bound: Float, scale_min: Float) -> Constraints:
+        """Keep them within a bound (n, 4) on each side, and the scale above its own (n,)."""
+        rows = np.pad(self.rows, ((0, 0), (0, 1), (0, 0)))
+        rows[:, -1, SCALE] = -1
+        return Constraints(rows, np.column_stack([bound[:, CORNER_SIDES] - self.outward, self.scale - scale_min]))
+
+    def priced(self, edge: Float, price: Float, least_excess: Float) -> Constraints:
+        """Charge a price (n, 4) per unit by which a side passes an edge (n, 4); each of its corners pays half.
+
+        The cost has its true slope at the present excess, or at `least_excess` (n, 4) if that is larger.
+        """
+        free = edge[:, CORNER_SIDES] - self.outward
+        excess = np.maximum(-free, least_excess[:, CORNER_SIDES].clip(min=0))
+        return Constraints(self.rows, free, np.hypot(excess, SAFETY_UNITS) / (price[:, CORNER_SIDES] / 2))

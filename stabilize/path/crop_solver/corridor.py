@@ -22,6 +22,7 @@ from stabilize.path.coverage import CHUNK_FRAMES, Coverage, InventedArea, covere
 from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
 from stabilize.path.crop_solver.interior_point import Constraints
 from stabilize.path.shake import output_steps
+from stabilize.path.strips import strip_depths
 from stabilize.runtime import spool
 from stabilize.settings.keyframes import values_at
 
@@ -30,7 +31,7 @@ LOOK_BEYOND = 1.5  # A frame gets a plane if this multiple of its offset is outs
 
 
 def with_coverage(data: SolverInput, camera: CameraPath, rendered: Timeline | None = None) -> SolverInput:
-    """Add the corridor to the solver's input, if the settings limit the invented area.
+    """Add to the solver's input what neighbours show: the strips of a crop, or the corridor of a filled border.
 
     Args:
         data: The input of the solver.
@@ -38,14 +39,17 @@ def with_coverage(data: SolverInput, camera: CameraPath, rendered: Timeline | No
         rendered: All frames that the renderer sees, if `camera` leaves out duplicates.
     """
     limit, parameters = data.config.invented_limit, data.parameters.coverage
-    if limit is None:
+    may_borrow = data.config.borrow_limit > 0 and camera.mismatch is not None
+    if limit is None and not may_borrow:
         return data
-    if rendered is None:
-        radius = covered_radii(camera, parameters)
-    else:
+    distinct, shown = np.arange(len(camera.timeline)), camera
+    if rendered is not None:
         distinct = np.searchsorted(rendered.pts, camera.timeline.pts)
-        with_duplicates = select_frames(camera, originals(distinct, len(rendered)), rendered)
-        radius = take_rows(covered_radii(with_duplicates, parameters), distinct)
+        shown = select_frames(camera, originals(distinct, len(rendered)), rendered)
+    if limit is None:
+        return replace(data, strips=lambda frames: strip_depths(shown, distinct[frames], parameters))
+    radius = covered_radii(shown, parameters)
+    radius = radius if rendered is None else take_rows(radius, distinct)
 
     budget, essential = np.empty(len(radius)), _essential_offsets(data)
     for chunk in spool.chunks(len(radius), radius, size=CHUNK_FRAMES):

@@ -4,6 +4,7 @@ A step is the similarity (a, b, x, y) from one frame to the next. In complex for
 rotation and scale, and its shift. Lengths are in units of half the frame's long side.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -15,6 +16,7 @@ from stabilize.geometry.smoothing import in_frames, mirrored_mean
 from stabilize.geometry.turn import subject_turns
 from stabilize.geometry.warp import Margin, window_margin
 from stabilize.path.coverage import Coverage
+from stabilize.path.crop_solver.room import Room, room_of
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.framing import Framing, framing_of
 from stabilize.path.prepare.pan_roll import without_pan_roll
@@ -39,6 +41,8 @@ class SolverInput:
     """Median time between frames, in seconds."""
     output_margin: Margin
     """Pixels (x, y) added at each side of the frame to get the output's shape; negative for another aspect ratio."""
+    room: Room
+    """Where the window may be."""
     target: Float | None = None
     """(n, 4) crop poses, usually from a network, whose roll and shift the crop should follow."""
     framing: Framing | None = None
@@ -51,22 +55,15 @@ class SolverInput:
     """The tunable thresholds."""
     coverage: Coverage | None = None
     """What neighbouring frames can fill, if the invented area is limited."""
+    strips: Callable[[slice], Float] | None = None
+    """Computes the `strip_depths` of some frames of a shot, if the crop may borrow."""
     chosen_frame: int | None = None
     """Index of the frame to which its shot is registered, with the setting `lock_at_s`."""
-
-    @property
-    def is_cropped(self) -> bool:
-        """Whether the output must stay inside the frame. Otherwise it keeps its scale, and its border is filled."""
-        return self.config.output_border == "crop"
 
     @property
     def levels_horizon(self) -> bool:
         """Whether a level horizon is requested, and a log shows where it is."""
         return self.config.horizon_deg is not None and self.camera.level is not None
-
-    def max_crop(self, frames: slice) -> Float:
-        """Return the crop limit (m,) of m frames, as a fraction of the width."""
-        return values_at(self.config.max_crop, self.time_s[frames])
 
 
 def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathParameters) -> SolverInput:
@@ -87,6 +84,7 @@ def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathPara
         intervals=capture_intervals(camera),
         interval_s=camera.timeline.interval_s,
         output_margin=output_margin,
+        room=room_of(camera, config, output_margin, parameters.objective),
         framing=framing,
         requested_shift=added_shift if config.steady == "subject" else None,
         parameters=parameters,

@@ -1,89 +1,126 @@
 """Minimise the objective of one shot in rounds.
 
 Each round solves a quadratic programme. It takes from the previous solution all that is not linear: the weights of the
-objective, the crop's corners, the margins that the wobble correction needs, and the edge of a filled border's corridor.
+objective, the window's corners, what the wobble adds to them, the strips that they may borrow, and the edge of a filled
+border's corridor.
 """
 
-from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.geometry.crop import IDENTITY, half_span, margins
-from stabilize.path.crop_solver.constraints import SAFETY_UNITS, frame_constraints, smallest_scale, soft_ranges, to_pose
+from stabilize.geometry.crop import IDENTITY
+from stabilize.geometry.smoothing import smoothstep
+from stabilize.path.crop_solver.constraints import Corners, smallest_scale, soft_ranges, to_pose
 from stabilize.path.crop_solver.corridor import leaves_corridor, tangent_planes
-from stabilize.path.crop_solver.full_frame import at_full_scale
 from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import Constraints, minimise
 from stabilize.path.crop_solver.objective import ROLL, SCALE, Objective
-from stabilize.path.crop_solver.shrink import shrink_into_frame
+from stabilize.path.crop_solver.room import SAFETY_UNITS
 from stabilize.path.crop_solver.tripod import locked_view
 from stabilize.path.crop_solver.windows import cross_fade, map_windows, shot_windows
+from stabilize.path.strips import usable_depth
 
 
-def solve_shot(data: SolverInput, shot: slice) -> Float:
-    """Return the crop poses (n, 4) that stabilise a shot of at least two frames within the crop or fill limit.
+@dataclass(frozen=True, slots=True)
+class ShotPath:
+    """The solution for a shot of n frames."""
+
+    pose: Float
+    """(n, 4) crop poses."""
+    limit: Float
+    """(n, 4) how far the window may reach to the right, bottom, left and top; it does so within a tolerance."""
+
+
+def solve_shot(data: SolverInput, shot: slice) -> ShotPath:
+    """Stabilise a shot of at least two frames within the window's room.
 
     Raises:
         SolveError: No crop fits inside the frame, or the optimiser did not converge.
     """
-    is_static = data.config.zoom == "static"
+    room, is_static = data.room, data.config.zoom == "static"
     if is_static:  # One scale has to keep the tightest limit of the whole shot.
-        data = replace(data, config=replace(data.config, max_crop=float(data.max_crop(shot).min())))
-    pose = locked_view(data, shot) if data.config.tripod else None
-    is_locked = pose is not None
-    if pose is None:
-        placement = cross_fade(map_windows(partial(_solve_window, data), shot_windows(shot, data.interval_s)))
-        if is_static:  # Each window has found a scale of its own.
-            placement[:, SCALE] = placement[:, SCALE].min()
-        pose = to_pose(placement, data.is_cropped)
-    if not data.is_cropped:
-        return at_full_scale(data, pose)
-    return shrink_into_frame(data.camera, shot, pose, uniform=is_static or is_locked, window=data.output_margin)
+        scale_min = np.broadcast_to(room.scale_min[shot].max(), room.scale_min.shape)
+        data = replace(data, room=replace(room, scale_min=scale_min))
+    if data.config.tripod and (pose := locked_view(data, shot)) is not None:
+        return ShotPath(pose, np.tile(room.frame + room.beyond, (len(pose), 1)))
+    solved = cross_fade(map_windows(partial(_solve_window, data), shot_windows(shot, data.interval_s)))
+    placement, limit = np.hsplit(solved, 2)
+    if is_static:  # Each window has found a scale of its own.
+        placement[:, SCALE] = placement[:, SCALE].min()
+    return ShotPath(to_pose(placement), limit)
 
 
 def _solve_window(data: SolverInput, frames: slice) -> Float:
-    *_, placement = solve_rounds(data, frames)
-    return placement
-
-
-def solve_rounds(data: SolverInput, frames: slice) -> Iterator[Float]:
-    """Yield the placement (n, 4) of one time window after each round.
+    """Return the placement and its `ShotPath.limit` in one time window, side by side (n, 8).
 
     The weights change for a fixed number of rounds. Further rounds follow while the exact constraints do not hold.
     """
+    room, parameters = data.room, data.parameters.objective
     ranges = list(soft_ranges(data, frames))
     placement = np.tile(IDENTITY, (frames.stop - frames.start, 1))
     requested = sum((one.excess(placement) for one in ranges if one.component != ROLL), np.zeros(len(placement)))
-    objective, rounds = Objective(data, frames, requested), data.parameters.objective.rounds
-    room = frame_edges = np.tile(half_span(data.camera.geometry), (len(placement), 2))
+    objective = Objective(data, frames, requested)
     # What the user has asked for gets no weaker where the crop is cheap.
-    range_price = np.maximum(objective.price, data.parameters.objective.crop_price)
-    weights = objective.weights(None)
+    range_price = np.maximum(objective.price, parameters.crop_price)
+    weights, corners = objective.weights(None), Corners.at(data, frames, placement)
+    # The bounds of the corners: they pay beyond the first, and may not pass the second.
+    edge = np.tile(room.frame, (len(placement), 1))
+    limit = bound = edge + room.beyond
+    strips: Float | None = None
     planes: list[Constraints] = []
-    for finished in range(1, 2 * rounds + 1):
-        camera_motion, scale_min = objective.camera_motion(placement), smallest_scale(data, frames, room)
+    for finished in range(1, 2 * parameters.rounds + 1):
+        camera_motion, scale_min = objective.camera_motion(placement), smallest_scale(data, frames, bound)
         band, gradient = objective.quadratic(placement, objective.residuals(placement, camera_motion), weights)
         constraints = [
-            frame_constraints(data, frames, placement, room, scale_min),
+            corners.within(bound, scale_min),
             *(soft_range.linearised(placement, range_price) for soft_range in ranges),
             *(plane.relative_to(placement) for plane in planes),
         ]
+        if (bound > edge).any():
+            # The price is linearised at the present excess, or at first at the largest, so that it need not grow.
+            is_first = finished in (1, parameters.plain_rounds + 1)
+            price = np.outer(objective.price * room.price, 1 / room.frame)
+            constraints.append(corners.priced(edge, price, (bound - edge) * is_first * parameters.first_excess))
         placement = placement + minimise(band, gradient, constraints)
-        placement[:, SCALE] = np.maximum(placement[:, SCALE], scale_min)  # which the optimiser keeps to a tolerance
-        yield placement
+        # The optimiser keeps the scale's bounds only to a tolerance.
+        placement[:, SCALE] = 1 if room.is_scale_fixed else np.maximum(placement[:, SCALE], scale_min)
 
-        pose = to_pose(placement, data.is_cropped)
-        if data.is_cropped:
-            margin, overshoot = margins(data.camera, pose, frames, data.output_margin)
-            is_outside = bool(overshoot.max() > 0)
-            # In the additional rounds the room only shrinks, so that it cannot oscillate.
-            room = np.minimum(frame_edges - margin - SAFETY_UNITS, room if finished >= rounds else np.inf)
-        elif is_outside := leaves_corridor(data, frames, pose):
+        pose, corners = to_pose(placement), Corners.at(data, frames, placement)
+        margin = room.margin(data.camera, pose, frames)
+        reached = corners.reached + margin
+        if finished == parameters.plain_rounds:
+            strips = _worthwhile_strips(data, frames, placement[:, SCALE])
+        if strips is not None and finished < parameters.rounds:
+            limit = room.frame + usable_depth(strips, reached, data.camera.geometry)
+        is_outside = bool((reached > limit).any())
+        added = margin + SAFETY_UNITS
+        # In the additional rounds the bound only shrinks, so that it cannot oscillate.
+        edge, bound = room.frame - added, np.minimum(limit - added, bound if finished >= parameters.rounds else np.inf)
+        if leaves_corridor(data, frames, pose):
+            is_outside = True
             planes.append(tangent_planes(data, frames, pose))
-        if finished < rounds:
+        if finished < parameters.rounds:
             weights = objective.weights(objective.residuals(placement, camera_motion))
         elif not is_outside:
-            return
+            break
+    return np.hstack([placement, limit])
+
+
+def _worthwhile_strips(data: SolverInput, frames: slice, scale: Float) -> Float | None:
+    """Return the `strip_depths` that a crop may use, given its scale (n,) without them; None if there are none.
+
+    They fade out where a plain crop is cheap, since calm footage has little to gain and renders faster without them.
+    """
+    if data.strips is None:
+        return None
+    calm, shaky = data.parameters.objective.borrowing_crops
+    # Under a tight limit, a crop is needed as soon as it comes close to that.
+    costly = np.minimum(shaky, np.maximum(1 - data.room.scale_min[frames], SAFETY_UNITS))
+    need = smoothstep((1 - scale) / costly, calm / shaky, 1)
+    if not need.any():
+        return None
+    widest = 2 * data.config.borrow_limit * np.outer(need, data.room.frame)
+    return np.minimum(data.strips(frames), widest[..., None])

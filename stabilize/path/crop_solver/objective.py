@@ -155,7 +155,9 @@ class Objective:
 
         for order in ORDERS:
             add_squares(order, residuals[order], weights[order], self._metric[order])
-        scale_only, is_static = np.eye(size)[SCALE], self._data.config.zoom == "static" and self._data.is_cropped
+        scale_only, is_static = np.eye(size)[SCALE], self._data.config.zoom == "static"
+        if self._data.room.is_scale_fixed:
+            add_squares(CORRECTION, residuals[CORRECTION], np.inf, scale_only)
         zoom_weight = parameters.zoom * parameters.zoom_time_s**2
         crop_velocity = np.diff(placement, axis=0) / self._spans_s[0]
         add_squares(VELOCITY, crop_velocity, np.inf if is_static else zoom_weight, scale_only)
@@ -171,7 +173,7 @@ class Objective:
     def _crop_price(self, frames: slice, correction: Float) -> Float:
         """Return the price (n,). It is higher where the motion is uncertain compared with the correction (n,)."""
         data, parameters = self._data, self._parameters
-        price = (parameters.crop_price if data.is_cropped else parameters.fill_price) / np.sqrt(self._smoothness_s)
+        price = parameters.crop_price / np.sqrt(self._smoothness_s)
         if data.error is None:
             return price
         relative_error = (

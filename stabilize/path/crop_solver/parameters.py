@@ -71,8 +71,16 @@ class ObjectiveParameters:
     """Its period divided by 2 pi, in smoothing times."""
     rounds: int = 14
     """Number of times that the weights are computed; at least 1."""
-    fill_price: float = 3.0
-    """Replaces `crop_price` for the borders of an output that is not cropped."""
+    borrow_price: float = 3.0
+    """Cost of a borrowed strip, over that of the crop which would avoid it. Below 1, the window would outgrow the frame."""
+    fill_price: float = 0.3
+    """The same for a filled border."""
+    plain_rounds: int = 3
+    """Number of rounds without strips, which show what a plain crop would cost. It must be below `rounds`."""
+    borrowing_crops: tuple[float, float] = (0.03, 0.05)
+    """Fractions of the width that a plain crop would lose, between which the allowed strip grows to its full width."""
+    first_excess: float = 0.5
+    """Fraction of the allowed strip or border at which its price is first linearised."""
     horizon: float = 10.0
     """Cost per radian of horizon tilt, in crop prices. It exceeds what levelling crops, so only the limit stops it."""
     target: float = 2.0
@@ -98,6 +106,12 @@ class CoverageParameters:
     """Time between the frames, multiplied by the fraction of the frame that has texture but moves differently."""
     mismatch_levels: tuple[float, float, float] = (0.28, 0.5, 1.0)
     """Largest mismatch of a usable neighbour in a bad, a typical and a good case."""
+    edge_noise_levels: float = 6.0
+    """`Motion.edge_change` that noise, blur and resampling cause in a static scene."""
+    edge_levels: float = 60.0
+    """Change beyond that which gives a mismatch of 1 within `EDGE_LAG_S`."""
+    strip_mismatch: float = 0.28
+    """Largest mismatch of a neighbour from which a crop plans to borrow."""
     faded_edge: float = 0.008
     """Width at the edge of a neighbour in which the renderer fades it out, and which therefore does not count."""
     planned_fraction: float = 0.3

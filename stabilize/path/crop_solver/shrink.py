@@ -1,16 +1,16 @@
-"""Shrink the crop where the solver's constraint did not keep the warp inside the frame."""
+"""Shrink the window where the solver, whose constraints are linearised, did not keep the warp within its room."""
 
 from collections.abc import Callable
+from itertools import product
 
 import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import CameraPath, Float
 from stabilize.errors import SolveError
-from stabilize.geometry.crop import margins
 from stabilize.geometry.frame_rate import rate_factor
-from stabilize.geometry.warp import Margin
 from stabilize.notes.messages import Message, Option
+from stabilize.path.crop_solver.room import Room
 
 # These are applied in turn, and few frames need a second. They grow slowly, because the last one mostly crops too much.
 SHRINK_FACTORS = 1 - np.geomspace(5e-4, 0.15, 16)
@@ -26,43 +26,41 @@ LESS_WOBBLE = Message(
 )
 
 
-def shrink_into_frame(
-    camera: CameraPath, frames: slice, pose: Float, uniform: bool = False, window: Margin = (0, 0)
-) -> Float:
-    """Shrink the crop poses (n, 4) of some frames towards the centre until the warp stays inside.
+def shrink_into_room(camera: CameraPath, shot: slice, pose: Float, limit: Float, room: Room, *, uniform: bool) -> Float:
+    """Return a shot's crop poses (n, 4) with which the window keeps a limit (n, 4) on its reach exactly.
 
-    The change fades out over the neighbours; with `uniform`, all frames shrink alike. Raises SolveError if that fails.
+    Raises SolveError if that fails.
     """
-    fade_frames = round(FADE_FRAMES * rate_factor(camera.timeline.interval_s))
-    return shrink_until_inside(pose, lambda trial: margins(camera, trial, frames, window)[1] > 0, uniform, fade_frames)
-
-
-def centre_into_frame(camera: CameraPath, frames: slice, pose: Float, window: Margin) -> Float:
-    """Move crop poses (n, 4) towards the centre until the warp stays inside, or as far as `SHRINK_FACTORS` go.
-
-    Their scale stays, and with it the crop limit.
-    """
-    fade_frames, pose = round(FADE_FRAMES * rate_factor(camera.timeline.interval_s)), pose.copy()
-    for factor in SHRINK_FACTORS:
-        if not (outside := margins(camera, pose, frames, window)[1] > 0).any():
-            break
-        pose[:, 2:] *= 1 - _faded(outside, fade_frames)[:, None] * (1 - factor)
-    return pose
+    return shrink_until_inside(
+        pose,
+        lambda trial: (room.reached(camera, trial, shot) > limit).any(axis=1),
+        uniform,
+        round(FADE_FRAMES * rate_factor(camera.timeline.interval_s)),
+        room.scale_min[shot],
+    )
 
 
 def shrink_until_inside(
-    pose: Float, leaves_frame: Callable[[Float], NDArray[np.bool_]], uniform: bool, fade_frames: int = FADE_FRAMES
+    pose: Float,
+    is_outside: Callable[[Float], NDArray[np.bool_]],
+    uniform: bool,
+    fade_frames: int = FADE_FRAMES,
+    scale_min: Float | float = 0.0,
 ) -> Float:
-    """Like `shrink_into_frame`, with any test of which poses (n, 4) reach beyond the frame."""
-    for factor in SHRINK_FACTORS:
-        outside = leaves_frame(pose)
+    """Shrink crop poses (n, 4) towards the centre until none `is_outside`. Raises SolveError if that fails.
+
+    The change fades out over the neighbours; with `uniform`, all frames shrink alike. A window that has reached
+    `scale_min` (n,) only moves, as long as that may suffice.
+    """
+    for least_scale, factor in product((scale_min, 0.0), SHRINK_FACTORS):
+        outside = is_outside(pose)
         if not outside.any():
             return pose
-        amount = np.ones(len(pose)) if uniform else _faded(outside, fade_frames)
-        pose = pose * (1 - amount[:, None] * (1 - factor))
-    if leaves_frame(pose).any():
-        raise SolveError(Message("the mesh correction is too large for the crop: ", LESS_WOBBLE))
-    return pose
+        change = 1 - (1 - factor) * (np.ones(len(pose)) if uniform else _faded(outside, fade_frames))
+        allowed = np.minimum(least_scale / np.hypot(pose[:, 0], pose[:, 1]), 1)
+        zoom = np.maximum(change, allowed.max() if uniform else allowed)
+        pose = pose * np.column_stack([zoom, zoom, change, change])
+    raise SolveError(Message("the mesh correction is too large for the crop: ", LESS_WOBBLE))
 
 
 def _faded(outside: NDArray[np.bool_], fade_frames: int) -> Float:

@@ -12,14 +12,14 @@ from stabilize.core import CameraPath, Float, Float16, Timeline
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
 from stabilize.geometry.similarity import to_complex
-from stabilize.geometry.turn import with_turns
+from stabilize.geometry.turn import turn_frames
 from stabilize.notes import path as path_notes
 from stabilize.notes.messages import Message
 from stabilize.path.crop_solver.chosen_view import check_lock_time, chosen_frame, with_frame_unbent
 from stabilize.path.crop_solver.corridor import add_hold_mosaics, leaves_corridor, with_coverage
 from stabilize.path.crop_solver.inputs import SolverInput, solver_input
-from stabilize.path.crop_solver.loop import solve_shot
-from stabilize.path.crop_solver.shrink import centre_into_frame, shrink_into_frame
+from stabilize.path.crop_solver.loop import ShotPath, solve_shot
+from stabilize.path.crop_solver.shrink import shrink_into_room
 from stabilize.path.crop_solver.wobble_room import within_crop_limit
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.shot_names import describe_shot
@@ -78,50 +78,60 @@ def solve_shots(
     data: SolverInput, camera: CameraPath, progress: SolverProgress | None, rendered: Timeline | None = None
 ) -> SimilarityPath:
     """Solve a prepared input. `camera` is the motion that the renderer uses; the rest is as in `solve_path`."""
-    config, coverage = data.config, with_coverage(data, camera, rendered).coverage
-    shots = [shot for shot in camera.shots if shot.stop - shot.start > 1]
+    data = with_coverage(data, camera, rendered)
+    config, coverage = data.config, data.coverage
     pose = np.tile(IDENTITY, (len(camera.timeline), 1))
-    is_solved = np.zeros(len(pose), bool)
+    # The turns of the crop become a part of the steps and the wobble, shot by shot.
+    wobble = spool.resized(camera.wobble, len(camera.wobble))  # a copy, disk-backed if it is large
+    turned = replace(camera, step=camera.step.copy(), wobble=wobble, lens=data.camera.lens)
     failures: list[tuple[slice, SolveError]] = []
-    for shot in shots:
+    for shot in camera.shots:
+        solved = None
         try:
-            if _needs_solving(data, shot):
-                pose[shot] = _solve_within_coverage(replace(data, coverage=coverage), camera, shot)
-                is_solved[shot] = True
-                logger.info(
-                    "%s: retained width %.3f on average", describe_shot(shot), np.hypot(*pose[shot, :2].T).mean()
-                )
+            if shot.stop - shot.start > 1 and _needs_solving(data, shot):
+                solved = _turned_into_room(data, turned, shot, _solve_within_coverage(data, camera, shot))
         except SolveError as failure:
             failures.append((shot, failure))
+        if solved is None:  # Without a crop, the wobble correction would sample outside the frame.
+            turned.step[shot.start : shot.stop - 1] = camera.step[shot.start : shot.stop - 1]
+            for chunk in spool.chunks(shot.stop, wobble, start=shot.start):
+                wobble[chunk] = 0
+        else:
+            pose[shot] = solved
+            logger.info("%s: retained width %.3f on average", describe_shot(shot), np.hypot(*solved[:, :2].T).mean())
         if progress:
             progress(shot.stop, len(pose))
-    if failures and len(failures) == len(shots):
+    if failures and len(failures) == sum(shot.stop - shot.start > 1 for shot in camera.shots):
         raise failures[0][1]
 
-    camera = _clear_wobble(camera, [shot for shot in camera.shots if not is_solved[shot.start]])
     if config.model == "translation":  # Each shot has a static zoom, and no roll within the solver's tolerance.
         pose[:, :2] = pose[:, 0].min(), 0
-    notes = _failure_notes(camera, failures)
-    if data.camera.lens is not None:
-        camera = with_turns(replace(camera, lens=data.camera.lens.only_in(is_solved)), to_complex(pose)[:, 1])
-        # The constraints allow for the usual error of a mesh that holds a turn. This makes sure of it.
-        for shot in shots if data.is_cropped else ():
-            if is_solved[shot.start]:
-                is_uniform = config.zoom == "static" or config.tripod
-                centred = centre_into_frame(camera, shot, pose[shot], data.output_margin)
-                pose[shot] = shrink_into_frame(camera, shot, centred, is_uniform, data.output_margin)
     return SimilarityPath(
-        camera, pose, notes, border=config.output_border, margin=data.output_margin, coverage=coverage
+        replace(turned, lens=None),
+        pose,
+        _failure_notes(camera, failures),
+        border=config.output_border,
+        margin=data.output_margin,
+        coverage=coverage,
+        max_borrow=0.0 if data.strips is None else config.borrow_limit,
     )
 
 
-def _solve_within_coverage(data: SolverInput, camera: CameraPath, shot: slice) -> Float:
-    """Return a shot's crop poses (n, 4). A first solve without the corridor finds the holds, which widen it."""
-    pose = solve_shot(replace(data, coverage=None), shot)
+def _solve_within_coverage(data: SolverInput, camera: CameraPath, shot: slice) -> ShotPath:
+    """Solve a shot. If there is a corridor, a first solve without it finds the holds, which widen it."""
+    solved = solve_shot(replace(data, coverage=None), shot)
     if data.coverage is None:
-        return pose
-    add_hold_mosaics(data, camera, shot, pose)
-    return solve_shot(data, shot) if leaves_corridor(data, shot, pose) else pose
+        return solved
+    add_hold_mosaics(data, camera, shot, solved.pose)
+    return solve_shot(data, shot) if leaves_corridor(data, shot, solved.pose) else solved
+
+
+def _turned_into_room(data: SolverInput, turned: CameraPath, shot: slice, solved: ShotPath) -> Float:
+    """Add a shot's turns to the camera path in place, and return crop poses (n, 4) whose final warp keeps the limit."""
+    if turned.lens is not None:
+        turn_frames(turned, shot, to_complex(solved.pose)[:, 1])
+    uniform = data.config.zoom == "static" or data.config.tripod
+    return shrink_into_room(replace(turned, lens=None), shot, solved.pose, solved.limit, data.room, uniform=uniform)
 
 
 def _with_croppable_wobble(camera: CameraPath, config: PathConfig, parameters: PathParameters) -> CameraPath:
@@ -136,7 +146,7 @@ def _with_croppable_wobble(camera: CameraPath, config: PathConfig, parameters: P
 
 def _needs_solving(data: SolverInput, shot: slice) -> bool:
     """Return whether a shot has motion or wobble to remove, something to follow, or a horizon to level."""
-    if data.is_cropped and not any(data.output_margin) and not data.max_crop(shot).any():
+    if not any(data.output_margin) and not data.room.beyond.any() and (data.room.scale_min[shot] == 1).all():
         return False  # Only the identity fits, and the solver's safety margin would resample the frames.
     camera = data.camera
     moves = (np.abs(camera.step[shot.start : shot.stop - 1] - IDENTITY) > ROUNDING_UNITS).any()
@@ -148,17 +158,6 @@ def _needs_solving(data: SolverInput, shot: slice) -> bool:
 def _has_wobble(wobble: Float16) -> bool:
     """Return whether any displacement is non-zero. The array may be disk-backed, so it is read in chunks."""
     return any(bool(wobble[chunk].any()) for chunk in spool.chunks(len(wobble), wobble))
-
-
-def _clear_wobble(camera: CameraPath, shots: list[slice]) -> CameraPath:
-    """Turn off the wobble correction in unsolved shots. Without a crop, it would sample outside the frame."""
-    if not any(_has_wobble(camera.wobble[shot]) for shot in shots):
-        return camera
-    wobble = spool.resized(camera.wobble, len(camera.wobble))  # a copy, disk-backed if it is large
-    for shot in shots:
-        for chunk in spool.chunks(shot.stop - shot.start, wobble):
-            wobble[shot][chunk] = 0
-    return replace(camera, wobble=wobble)
 
 
 def _failure_notes(camera: CameraPath, failures: list[tuple[slice, SolveError]]) -> tuple[str, ...]:

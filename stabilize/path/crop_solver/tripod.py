@@ -9,14 +9,13 @@ from dataclasses import replace
 import numpy as np
 
 from stabilize.core import Float
-from stabilize.geometry.crop import half_size, half_span, margins, output_span
+from stabilize.geometry.crop import half_size, output_span
 from stabilize.geometry.similarity import Complex, poses_from_frame, real_points, to_real
 from stabilize.geometry.smoothing import running_sum
 from stabilize.path.crop_solver.chosen_view import largest_upright_view
-from stabilize.path.crop_solver.constraints import SAFETY_UNITS
 from stabilize.path.crop_solver.corridor import leaves_corridor
-from stabilize.path.crop_solver.full_frame import fill_room
 from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
+from stabilize.path.crop_solver.room import SAFETY_UNITS
 from stabilize.path.shot_names import describe_shot
 
 logger = logging.getLogger(__name__)
@@ -27,12 +26,12 @@ CENTRINGS = 12  # each leaves an error of about the roll times the previous one
 
 def locked_view(data: SolverInput, shot: slice) -> Float | None:
     """Return the crop poses (n, 4) of a still view with room for the wobble, or None if the limits allow none."""
-    span = half_span(data.camera.geometry) - SAFETY_UNITS if data.is_cropped else fill_room(data)
-    edges = np.tile(span, (shot.stop - shot.start, 2))
+    room = data.room
+    edges = np.tile(room.frame + room.beyond - SAFETY_UNITS, (shot.stop - shot.start, 1))
     pose = locked_poses(data, shot, edges)
     for _ in range(MARGIN_ROUNDS):
-        if pose is not None and data.is_cropped:
-            pose = locked_poses(data, shot, edges - margins(data.camera, pose, shot, data.output_margin)[0])
+        if pose is not None:
+            pose = locked_poses(data, shot, edges - room.margin(data.camera, pose, shot))
     # Only a limit on the invented area that the user has set overrules a lock.
     if pose is None or (data.config.max_invented is not None and leaves_corridor(data, shot, pose)):
         logger.info("%s: no single locked view meets the constraints", describe_shot(shot))
@@ -49,7 +48,7 @@ def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
     chosen = data.chosen_frame if data.chosen_frame in range(shot.start, shot.stop) else None
     if chosen is None and (data.framing is not None or data.target is not None or data.levels_horizon):
         return None  # these have their own say in the view, so the solver weighs them
-    cropped, span = data.is_cropped, output_span(data.camera.geometry, data.output_margin)
+    cropped, span = not data.room.is_scale_fixed, output_span(data.camera.geometry, data.output_margin)
     follows_zoom, follows_roll = cropped and config.zoom != "static", config.model != "translation"
     if not follows_roll:  # The camera's roll still moves the point at the view's centre, which would drift without it.
         data = replace(data, config=replace(config, strength=replace(config.strength, roll=1.0)))
@@ -67,7 +66,7 @@ def locked_poses(data: SolverInput, shot: slice, room: Float) -> Float | None:
         pixel = np.array([geometry.pixel_aspect, 1]) / geometry.half_long_px
         pose = largest_upright_view(view, room, span, follows_roll=follows_roll, pixel=pixel)
     scale = np.hypot(pose[:, :1], pose[:, 1:2])
-    if (scale[:, 0] < (1 - data.max_crop(shot) if cropped else 1)).any() or not scale.all():
+    if (scale[:, 0] < data.room.scale_min[shot]).any() or not scale.all():
         return None
     return pose if cropped else np.hstack([pose[:, :2] / scale, pose[:, 2:]])
 

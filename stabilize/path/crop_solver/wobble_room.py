@@ -9,7 +9,7 @@ from stabilize.core import CameraPath, Float
 from stabilize.geometry.crop import half_span, output_span
 from stabilize.geometry.smoothing import KERNEL_SIGMAS, frame_count, gaussian_mean, running_maximum
 from stabilize.geometry.warp import window_margin
-from stabilize.path.crop_solver.constraints import SAFETY_UNITS
+from stabilize.path.crop_solver.room import SAFETY_UNITS
 from stabilize.runtime import spool
 from stabilize.settings import PathConfig
 from stabilize.settings.keyframes import values_at

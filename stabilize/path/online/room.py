@@ -10,7 +10,7 @@ from stabilize.core import Float, Float16, FrameGeometry
 from stabilize.geometry.crop import border_points, half_size, half_span, place
 from stabilize.geometry.grid import node_positions, sample
 from stabilize.geometry.warp import nodes_for
-from stabilize.path.crop_solver.constraints import SAFETY_UNITS
+from stabilize.path.crop_solver.room import SAFETY_UNITS
 
 
 def shift_room(frame: Float, output: Float, scale: Float, roll: Float) -> Float:

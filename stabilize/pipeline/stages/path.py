@@ -1,6 +1,6 @@
 """Stage 4, path: give the fused motion to the solver that the settings name.
 
-The solver enforces the crop limit. For the default one, see `frame_constraints` in `path/crop_solver/constraints.py`.
+The solver enforces the crop limit. For the default one, see `path/crop_solver/room.py`.
 """
 
 from collections.abc import Iterator
@@ -14,7 +14,7 @@ from stabilize.core.sphere_camera import SphereCamera
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.geometry.turn import fast_shift, with_turns
 from stabilize.path.measure import SolvedPath
-from stabilize.path.mismatch import with_mismatch
+from stabilize.path.mismatch import border_mismatch, strip_mismatch
 from stabilize.path.solvers import SolverTask, run_solver
 from stabilize.pipeline.parameters import Parameters
 from stabilize.pipeline.solve_plan import SolveInputs
@@ -31,10 +31,12 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
         return solve_sphere(fused, inputs.config.path, progress, parameters.path.rotation)
 
     camera, motion, config = fused.camera, fused.motion, fused.config
+    speed_up = config.render.hyperlapse
     if config.path.invented_limit is not None:
         steadied = with_turns(camera, fast_shift(camera, config.fuse.wobble_s))
-        camera = replace(camera, mismatch=with_mismatch(steadied, motion, parameters.path.coverage).mismatch)
-    speed_up = config.render.hyperlapse
+        camera = replace(camera, mismatch=border_mismatch(steadied, motion, parameters.path.coverage))
+    elif config.path.borrow_limit and speed_up is None:  # The frames of a hyperlapse are too far apart.
+        camera = replace(camera, mismatch=strip_mismatch(camera, motion, parameters.path.coverage))
     task = SolverTask(
         camera,
         fused.rotation,
