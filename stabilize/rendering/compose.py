@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from typing import cast
 
 from stabilize.core import Float32, StablePath, WarpField
-from stabilize.geometry.fill_reach import NEAR_STEPS, FillReach, fill_reach
+from stabilize.geometry.fill_reach import FillReach, fill_reach, strip_reach
 from stabilize.rendering.fill.borders import Surround, pad_black, pad_blur, pad_for_field, pad_mirror
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
@@ -41,15 +41,15 @@ class Composer:
     """How many after it; at the end of a shot it gets fewer."""
     warnings: Callable[[], tuple[str, ...]] = tuple
     """Returns the warnings about the frames that it has filled so far."""
-    uses_neighbours: bool = False
-    """Whether it also needs the frames of `geometry.fill_reach`, which depend on the frame rate."""
+    neighbours: Callable[[float], FillReach] | None = None
+    """A function of `geometry.fill_reach`, which says from the frame interval which other frames it needs."""
 
     def extent(self, path: StablePath) -> tuple[int, int, FillReach | None]:
         """Return the arguments `before`, `after` and `reach` of its `sliding_windows` along a path."""
-        if not self.uses_neighbours:
+        if self.neighbours is None:
             return self.before, self.after, None
-        reach = fill_reach(path.timeline.interval_s)
-        return max(self.before, NEAR_STEPS[-1]), max(self.after, reach.after), reach
+        reach = self.neighbours(path.timeline.interval_s)
+        return max(self.before, reach.near[-1]), max(self.after, reach.after), reach
 
     def then(self, step: Callable[[Composed], None], reach: int = 0) -> Composer:
         """Return a composer that also runs `step` on each frame. That needs `reach` source frames on either side."""
@@ -101,7 +101,14 @@ def filling_composer(*, stretches: bool) -> Composer:
 
         return fill_from_neighbours(window, slot, path, out, warp, stretches=stretches)
 
-    return Composer(fill, uses_neighbours=True)
+    return Composer(fill, neighbours=fill_reach)
+
+
+def borrowing_composer() -> Composer:
+    """Return the composer of a crop that borrows strips from neighbours."""
+    from stabilize.rendering.strips.borrowing import borrow_strips  # imported late: calm clips borrow nothing
+
+    return Composer(borrow_strips, neighbours=strip_reach)
 
 
 def _padding_composer(surround: Surround) -> Composer:

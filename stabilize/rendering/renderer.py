@@ -14,7 +14,7 @@ from stabilize.geometry.parameters import SkipParameters
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
-from stabilize.rendering.compose import COMPOSERS, Composer, filling_composer
+from stabilize.rendering.compose import COMPOSERS, Composer, borrowing_composer, filling_composer
 from stabilize.rendering.fill.invented import InventedArea
 from stabilize.rendering.fill.mask import OWN, with_masks
 from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
@@ -287,7 +287,7 @@ def _schedule(input_span: Span, output: MediaInfo, path: StablePath, config: Ren
 
 def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:
     """Return the composer of one view. Optional steps are imported on demand, to keep the start of a run short."""
-    composer = COMPOSERS[path.border]
+    composer = borrowing_composer() if getattr(path, "borrows", False) else COMPOSERS[path.border]
     # A network replaces the whole border, and that of an expanded canvas is too wide to stretch anything over it.
     if path.border == "fill" and (config.no_stretch or config.fill_net or max(path.margin) > 0):
         composer = filling_composer(stretches=False)

@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, StablePath, UInt8
+from stabilize.geometry.fill_reach import fill_reach
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.note import Note
 from stabilize.rendering.compose import Composed, Composer
@@ -63,7 +64,7 @@ def with_pinned_overlays(composer: Composer, path: StablePath, read: ReadFrames)
         return (rendering_notes.no_overlay(first, last),)
 
     composer = composer.then(pin).with_windows(lambda window: replace(window, scene_mask=scene_mask))
-    return replace(composer, warnings=warnings, uses_neighbours=True)
+    return replace(composer, warnings=warnings, neighbours=fill_reach)
 
 
 def _erase_overlay(composed: Composed, mattes: Mattes, covered: Float32) -> None:

@@ -1,0 +1,1 @@
+"""The thin strips that a crop borrows from neighbouring frames."""

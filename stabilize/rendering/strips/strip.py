@@ -1,0 +1,69 @@
+"""Find the tiles of an output frame that reach beyond a side of its source frame."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from stabilize.core import Float32, WarpField
+from stabilize.rendering.fill.gap import depth_px
+from stabilize.rendering.fill.layers import Placement, edge_margin_px, locate_nodes
+from stabilize.rendering.frames.matching import SourceFrame
+from stabilize.rendering.warp.tiles import Tile
+
+BAND_FRACTION = 0.03  # of the frame's long side: the depth inside its edge at which neighbours are compared with it
+ALIGNED_PX = 4  # a tile starts at a multiple of this, so that chroma keeps its siting
+KNOT_NODES = 8  # along a strip, the nodes that share one estimate of a neighbour's misalignment
+OVERHANG_MIN_PX = 0.5  # Up to this far beyond the frame, the warp repeats its outermost pixels.
+
+
+@dataclass(frozen=True, slots=True)
+class Strip:
+    """A tile of the output with the part beyond one side of the frame, and a band inside it."""
+
+    tile: Tile
+    own: Placement
+    """Its nodes in the frame itself, about one for each sample of the frame's overview."""
+    depth: Float32
+    """(rows, cols) how far they lie inside the usable part of the frame, in those samples; negative outside."""
+    is_upright: bool
+    """Whether it runs along a column of the output, and not along a row."""
+
+    def place(self, source: SourceFrame, field: WarpField, mask: Float32 | None = None) -> Placement:
+        """Return its nodes in any frame, given the field from the whole output to that frame."""
+        return locate_nodes(source, WarpField(self.tile.at_nodes(field.source_px)), self.depth.shape, mask)
+
+
+def usable_depth_px(at: Placement) -> Float32:
+    """Return how far nodes (rows, cols) lie inside their frame, without a dark or mixed rim; negative outside."""
+    return depth_px(at) - np.float32(edge_margin_px(at.source))
+
+
+def find_strips(whole: Placement, field: WarpField, size: tuple[int, int]) -> Iterator[Strip]:
+    """Yield the strips of an output of (width, height), given the nodes of all of it in its source frame."""
+    source, (x, y) = whole.source, whole.source_px.transpose(2, 0, 1)
+    width, height = source.frame.size
+    px_per_node = np.divide(size, np.subtract(x.shape[::-1], 1))
+    for inside_px in (x + 0.5, width - 0.5 - x, y + 0.5, height - 0.5 - y):
+        if inside_px.min() >= -OVERHANG_MIN_PX:
+            continue
+        is_upright = bool(np.ptp(inside_px[0]) / size[0] > np.ptp(inside_px[:, 0]) / size[1])
+        across = int(is_upright)  # the axis of the arrays
+        is_needed = (inside_px < edge_margin_px(source) + 0.5).any(axis=across, keepdims=True)
+        is_near = (inside_px < BAND_FRACTION * max(width, height)) & is_needed
+        left, top, cols, rows = cv2.boundingRect(is_near.view(np.uint8))
+        spare = (1, 2) if is_upright else (2, 1)  # nodes at each end
+        start = np.subtract((left, top), spare) * px_per_node // ALIGNED_PX * ALIGNED_PX
+        stop = np.ceil(np.add((left + cols - 1, top + rows - 1), spare) * px_per_node / ALIGNED_PX) * ALIGNED_PX
+        tile = Tile(*map(slice, start.clip(min=0).astype(int), np.minimum(stop, size).astype(int), strict=True), size)
+        yield _strip_in(tile, source, field, is_upright)
+
+
+def _strip_in(tile: Tile, source: SourceFrame, field: WarpField, is_upright: bool) -> Strip:
+    node_px = source.px_per_sample * max(tile.size) / max(source.frame.size)
+    grid = [max(round((pixels.stop - pixels.start) / node_px), 2) for pixels in (tile.y, tile.x)]
+    along = int(not is_upright)
+    grid[along] = KNOT_NODES * max(round(grid[along] / KNOT_NODES), 1)
+    own = locate_nodes(source, WarpField(tile.at_nodes(field.source_px)), (grid[0], grid[1]))
+    return Strip(tile, own, usable_depth_px(own) / source.px_per_sample, is_upright)
