@@ -8,7 +8,7 @@ from stabilize.motion.objects.tracker import lost_notes
 from stabilize.notes.messages import Option
 from stabilize.notes.path import subject_ignored
 from stabilize.path.diagnose import disputed_pairs
-from stabilize.path.measure import SolvedPath
+from stabilize.path.measure import SolvedPath, at_crop_limit
 from stabilize.path.prepare.framing import center_notes
 from stabilize.path.residual import residual_motion
 from stabilize.path.similarity import SimilarityPath
@@ -19,6 +19,7 @@ from stabilize.path.solvers import (
 )
 from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.focus import focus_remedies
+from stabilize.pipeline.plain_crop import plain_crop_notes
 from stabilize.pipeline.rules import pinning_conflict, quality_conflict
 from stabilize.pipeline.solve_plan import SolveInputs
 from stabilize.pipeline.stages.fusion import FusedMotion
@@ -70,6 +71,7 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
         notes += center_notes(path, config.path, is_hyperlapse, remedies, parameters=parameters.path)
     notes += () if config.render.remove_bars or config.decode.active_area != "auto" else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
+    notes += plain_crop_notes(motion, config, video, float(at_crop_limit(path, max_crop).mean()))
     tracking = replace(tracking_of(motion, rotation, path.timeline, disputed), is_analysed=is_analysed)
     subject = subject_shake(path)
     facts = evidence(

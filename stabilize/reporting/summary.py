@@ -16,6 +16,7 @@ BREATHING_PERCENT = 0.5  # a smaller variation of the zoom is not visible
 DRIFT_PERCENT_S = 2.0  # a lower median zoom speed is not visible
 NOTHING_CROPPED_MIN = 0.999  # cropping ratio that counts as no crop
 PRINTED_FRACTION_MIN = 0.001  # a smaller upper bound of an area would be printed as 0.0 %
+STRETCHED_FRACTION_MIN = 0.005  # of a frame; less is only a corner or a sliver of a strip, and is left to the table
 GYRO_THROUGHOUT = 0.995  # fraction of the frames; it is printed as 100 %
 WORST_MOMENT = "worst moment"  # the label of a row
 MEASURED_THROUGHOUT = 0.95  # fraction of the pairs; cuts alone leave out a few
@@ -47,7 +48,8 @@ def summary_message(figures: Report | Evidence) -> Message:
         facts.append(_zoom(figures.zoom_range, figures.crop_breathing, figures.crop_speed))
     if figures.most_borrowed:
         facts.append(f"up to {_percent(max(figures.most_borrowed, PRINTED_FRACTION_MIN))} borrowed")
-    if isinstance(figures, Report) and figures.most_invented:
+    least_invented = STRETCHED_FRACTION_MIN if figures.border == "crop" else 0.0
+    if isinstance(figures, Report) and figures.most_invented and figures.most_invented > least_invented:
         facts.append(f"up to {_percent(max(figures.most_invented, PRINTED_FRACTION_MIN))} invented")
     if isinstance(figures, Report) and figures.deblur:
         facts.append(Message("rendered with ", Option("--deblur", True)))
@@ -197,8 +199,10 @@ def _invented_rows(source: Report | Evidence) -> list[tuple[str, str]]:
     """Return the row of the area that no frame shows, which is known only after rendering."""
     if not isinstance(source, Report) or source.invented is None or source.most_invented is None:
         return []
+    if source.border == "crop" and source.most_invented < PRINTED_FRACTION_MIN / 2:
+        return []
     if source.most_invented_s is None:
-        return [] if source.border == "crop" else [("invented", "nothing")]
+        return [("invented", "nothing")]
     worst = f"maximum {100 * source.most_invented:.1f} %, at {source.most_invented_s:.2f} s"
     return [("invented", f"{100 * source.invented:.1f} % of the frame area ({worst})")]
 

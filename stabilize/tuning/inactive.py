@@ -2,17 +2,24 @@
 
 from stabilize.fusion.gyro.horizon import level_roll
 from stabilize.geometry.rotation import CameraRotation
+from stabilize.notes.messages import Message
 from stabilize.path.solvers import NETWORKS, ROTATION_SOLVERS
+from stabilize.pipeline.plain_crop import why_nothing_is_borrowed
 from stabilize.settings.config import Config
+from stabilize.tuning.advice import advice_text
 from stabilize.tuning.analysis import Analysis
 
 HORIZON, NUDGE, LENS_CORRECTION = "path.horizon_deg", "gyro.nudge_ms", "path.lens_correction"
+MAX_BORROW = "path.max_borrow"
 
 
 def inactive_controls(analysis: Analysis, config: Config) -> dict[str, str]:
     """Return the reason by dotted setting name. A control stays active until it is known to have no effect."""
     fixed = ("path.zoom", "path.strength.roll") if config.path.model == "translation" else ()
-    return dict.fromkeys(fixed, "The translation model only shifts the frame.") | _gyro_controls(analysis, config)
+    reasons = dict.fromkeys(fixed, "The translation model only shifts the frame.")
+    if obstacle := why_nothing_is_borrowed(config, analysis.info):
+        reasons[MAX_BORROW] = advice_text(Message("Nothing is borrowed with ", obstacle, "."))
+    return reasons | _gyro_controls(analysis, config)
 
 
 def _gyro_controls(analysis: Analysis, config: Config) -> dict[str, str]:

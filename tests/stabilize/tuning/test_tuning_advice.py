@@ -14,6 +14,7 @@ from stabilize.tuning import answers, form
 from stabilize.tuning.advice import advice_text
 from stabilize.tuning.clip import Clip
 from stabilize.video.probe import probe
+from tests.stabilize.jolted_clip import write_jolted
 
 
 @pytest.mark.parametrize(
@@ -84,3 +85,19 @@ def test_the_horizon_is_inactive_exactly_where_a_run_cannot_level_it(handheld: P
     is_refused = bool(kinds & {"horizon_no_log", "horizon_no_gravity"})
     assert ("path.horizon_deg" in facts["inactive"]) == is_refused == (log != "whole")
     assert ("gyro.nudge_ms" in facts["inactive"]) == (log == "turned off")
+
+
+@pytest.mark.slow
+def test_the_page_learns_whether_a_path_borrows_and_where_the_control_is_inactive(tmp_path: Path) -> None:
+    clip, config = write_jolted(tmp_path / "jolted.mkv"), form.changed(Config(), {"path.max_crop": 0.02})
+    with closing(answers.Session(Clip(probe(clip), config, None), config, tmp_path / "out.mp4")) as session:
+        assert session.clip.analysis.ended.wait(120)
+        for settings, borrows, is_inactive in (
+            ({}, True, False),
+            ({"path.max_borrow": 0}, False, False),
+            ({"path.border": "fill"}, False, True),
+            ({"path.model": "similarity"}, False, True),
+        ):
+            facts = answers.solve(session, {"settings": settings})
+            assert facts["output"]["borrows"] == ("borrowed" in facts["verdict"]) == borrows
+            assert ("path.max_borrow" in facts["inactive"]) == is_inactive
