@@ -34,6 +34,7 @@ def test_the_arrays_of_a_motion(tmp_path):
     pairs, cover = FRAMES - 1, np.zeros((FRAMES, 9, 16), np.uint8)
     subject = Subject(np.ones((pairs, 4)), np.zeros((FRAMES, 2)), np.ones(FRAMES), np.ones(pairs), cover)
     optional = dict.fromkeys(PAIR_FRACTIONS, np.zeros(pairs, np.float32))
+    optional["edge_change"] = np.zeros((pairs, 48), np.uint8)
     save_motion(motion_of(subject=subject, sharpness=np.ones(FRAMES, np.float32), **optional), tmp_path / "a.npz")
     assert_documented(tmp_path / "a.npz", ["Motion files"], m=0)
 
