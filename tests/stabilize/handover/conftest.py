@@ -16,6 +16,7 @@ from stabilize.cli.boundary import run
 from tests.short_clips import copy_start, write_small
 
 FRAMES, SIZE = 24, (320, 180)
+PLAIN_CROP = ("--max-borrow", "0")  # a saved path that borrows cannot be exported
 RIGID = ("--set", "fuse.wobble_limit=0")  # the warp is a similarity then, which every format can hold
 KINDS = {  # display rotation, and options of `solve`
     "mesh": (0, ()),
@@ -109,7 +110,7 @@ def cases(tmp_path_factory: pytest.TempPathFactory) -> Cases:
     def case(kind: str) -> Case:
         video, motion = analysed(KINDS[kind][0])
         path, rendered = video.with_name(f"{kind}.npz"), video.with_name(f"{kind}.mp4")
-        stabilize("solve", motion, "-o", path, *KINDS[kind][1])
+        stabilize("solve", motion, "-o", path, *PLAIN_CROP, *KINDS[kind][1])
         stabilize("render", video, "--path", path, "-o", rendered, "--crf", 0, "--set", "encode.preset=ultrafast")
         return Case(video, motion, path, rendered, luma(video), luma(rendered))
 

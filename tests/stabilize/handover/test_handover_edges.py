@@ -10,7 +10,7 @@ import pytest
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.path import FULL_FRAME, crop_limit_binds, still_shakes, without_full_frame
 from stabilize.storage.path_file import load_path
-from tests.stabilize.handover.conftest import SIZE, luma, melt, program, stabilize
+from tests.stabilize.handover.conftest import PLAIN_CROP, SIZE, luma, melt, program, stabilize
 
 pytestmark = pytest.mark.slow
 CORNER_NAMES = "upper_left", "upper_right", "lower_right", "lower_left"
@@ -117,7 +117,7 @@ def test_a_melt_without_the_corner_pin_leaves_no_edge_and_the_user_is_told(cases
 
 
 def test_an_export_does_not_suggest_a_filled_border(cases, tmp_path, capsys):
-    case, limit = cases("tight"), ("--max-crop", 0.01)
+    case, limit = cases("tight"), ("--max-crop", 0.01, *PLAIN_CROP)
     capsys.readouterr()
     stabilize("solve", case.motion, *limit, "-o", tmp_path / "path.npz", "--json")
     [advice] = [note for note in json.loads(capsys.readouterr().out)["notes"] if "--full-frame" in str(note)]

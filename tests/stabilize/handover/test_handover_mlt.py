@@ -9,7 +9,7 @@ import pytest
 from stabilize.handover import mlt
 from tests.recordings import NO_TEST_DATA, TEST_DATA
 from tests.short_clips import copy_start
-from tests.stabilize.handover.conftest import RIGID, distance_px, luma, melt, program, stabilize
+from tests.stabilize.handover.conftest import PLAIN_CROP, RIGID, distance_px, luma, melt, program, stabilize
 
 pytestmark = pytest.mark.slow
 
@@ -40,7 +40,7 @@ def test_melt_renders_a_real_turn_as_we_do_also_after_trimming(tmp_path):
     video, path, project, ours = (tmp_path / name for name in ("corridor.mp4", "path.npz", "a.mlt", "ours.mp4"))
     copy_start(TEST_DATA / "clips" / "corridor.mp4", video, 45)
     stabilize("analyse", video, "-o", tmp_path / "motion.npz")
-    stabilize("solve", tmp_path / "motion.npz", "-o", path)
+    stabilize("solve", tmp_path / "motion.npz", "-o", path, *PLAIN_CROP)
     stabilize("render", video, "--path", path, "-o", ours, "--crf", 0, "--set", "encode.preset=ultrafast")
     stabilize("handover", video, "--path", path, "-o", project)
     assert distance_px(melt(project, "in=13", "out=40"), luma(ours)[13:41]) < 0.5
