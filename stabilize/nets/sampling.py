@@ -5,6 +5,7 @@ box filter, gradients and pyramid differ from those used in training, and its Ga
 keypoints. The PyTorch renderer must also work without it.
 """
 
+from functools import partial
 from itertools import product
 from typing import Literal
 
@@ -16,6 +17,8 @@ from torch.nn import functional
 from stabilize.nets.blocks import resize_bilinear
 
 NOTHING = 1e-7  # added to the splatting weight of each pixel
+# cuDNN's sampler refuses a larger batch (pytorch/pytorch#88380). RAFT samples one image for each pixel of its features.
+SAMPLED_IMAGES_MAX = 65535
 type Outside = Literal["zeros", "border"]  # padding mode: zeros or the nearest pixel
 
 
@@ -28,7 +31,10 @@ def pixel_grid(like: Tensor) -> Tensor:
 def read(picture: Tensor, at: Tensor, outside: Outside = "zeros", mode: str = "bilinear") -> Tensor:
     """Sample images (b, c, h, w) at pixel coordinates (b, k, m, 2), giving (b, c, k, m)."""
     grid = normalize_pixel_coordinates(at, *picture.shape[-2:])
-    return functional.grid_sample(picture, grid, mode, outside, align_corners=True)
+    sample = partial(functional.grid_sample, mode=mode, padding_mode=outside, align_corners=True)
+    if torch.onnx.is_in_onnx_export() or len(picture) <= SAMPLED_IMAGES_MAX:  # an exported graph must fit all sizes
+        return sample(picture, grid)
+    return torch.cat(list(map(sample, picture.split(SAMPLED_IMAGES_MAX), grid.split(SAMPLED_IMAGES_MAX), strict=True)))
 
 
 def warped(picture: Tensor, flow: Tensor, outside: Outside = "zeros", mode: str = "bilinear") -> Tensor:
