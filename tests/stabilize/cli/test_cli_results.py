@@ -29,7 +29,7 @@ def frame_count(path: Path) -> int:
 
 
 def test_run_prints_one_table(shaky, cli):
-    result = cli("run", shaky)
+    result = cli("run", shaky, "--max-borrow", "0")
     target = shaky.with_name("clip_stabilized.mp4")
     assert result.code == 0
     lines = result.out.splitlines()

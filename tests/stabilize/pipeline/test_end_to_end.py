@@ -111,6 +111,7 @@ def test_frames_that_differ_in_the_second_decode_are_matched_by_time(
     pts = np.delete(motion.timeline.pts, 45)
     pts[20] += 700
     pairs = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", "match_residual", *PAIR_FRACTIONS)
+    pairs += ("edge_change",)
     fewer = {name: getattr(motion, name)[:-1] for name in pairs if getattr(motion, name) is not None}
     timeline, none = Timeline(pts, motion.timeline.time_base), np.zeros(0, np.float32)
     motion = replace(motion, timeline=timeline, sharpness=none, matches=no_matches(), **fewer)

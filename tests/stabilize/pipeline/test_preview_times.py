@@ -47,7 +47,7 @@ def test_the_context_of_a_preview_counts_times_from_its_own_start(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("case", ["short", "long and cached", "long"])
+@pytest.mark.parametrize("case", ["short", "long and cached", "long", "short and borrowing"])
 def test_a_preview_has_the_framing_of_the_whole_run(case, tmp_path, monkeypatch, capsys):
     """The first half shakes so much more that it decides the zoom. The preview shows the second half."""
     monkeypatch.setenv("STABILIZE_MOTIONS", str(tmp_path / "motions") if "cached" in case else "off")
@@ -58,14 +58,18 @@ def test_a_preview_has_the_framing_of_the_whole_run(case, tmp_path, monkeypatch,
     offsets_px[:9] = 0  # what lies beyond the context does not matter
     clip = scenes.write(tmp_path / "in.mkv", (scenes.small_view(scenes.similarity(*one)) for one in offsets_px))
 
+    max_borrow, least_zoom = ("0.04", 1.04) if "borrowing" in case else ("0", 1.08)
+
     def render(name, *words):
-        assert run(["run", str(clip), "-o", str(tmp_path / name), "--zoom", "static", "--json", *words]) == 0
+        options = "--zoom", "static", "--max-borrow", max_borrow, "--json", *words
+        assert run(["run", str(clip), "-o", str(tmp_path / name), *options]) == 0
         with av.open(tmp_path / name) as video:
             frames = np.array([frame.to_ndarray(format="gray") for frame in video.decode(video=0)], float)
         return json.loads(capsys.readouterr().out), frames
 
     (whole, all_frames), (part, frames) = render("whole.mp4"), render("preview.mp4", "--preview", "0.5@1.74")
-    assert whole["zoom_range"][0] > 1.08 and part["zoom_range"] == pytest.approx(whole["zoom_range"], abs=0.01)
+    assert whole["zoom_range"][0] > least_zoom
+    assert part["zoom_range"] == pytest.approx(whole["zoom_range"], abs=0.01)
     assert len(frames) == part["frames"] == 15
     assert "summary_scope" in [note["kind"] for note in part["notes"]]
     if case != "long":

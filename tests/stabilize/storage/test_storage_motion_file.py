@@ -49,7 +49,7 @@ def test_a_subject_of_schema_3_has_no_outline(tmp_path: Path) -> None:
     save_motion(make_motion(), file)
     with np.load(file) as saved:
         newer = "subject_cover", "match_residual", "texture", "overlay", "error", "duplicate", "transition"
-        newer += "ambiguity", "rattle", "contrast"
+        newer += "ambiguity", "rattle", "contrast", "edge_change"
         arrays = {name: saved[name] for name in saved if name not in newer}
     header = json.dumps(json.loads(arrays.pop("header").tobytes()) | {"schema": 3})
     np.savez(file, header=np.frombuffer(header.encode(), np.uint8), **arrays)
@@ -278,7 +278,7 @@ def test_damaged_value_is_refused_or_gives_a_finite_path(name: str, tmp_path: Pa
         file.write_bytes(_rezip(whole, damaged))
         try:
             path = solve(load_motion(file)[0])
-        except (MotionError, SolveError):
+        except MotionError, SolveError:
             continue
         assert isinstance(path, SimilarityPath)
         fields = [path.field(i, path.timeline.time_at(i)).source_px for i in range(len(path.crop_pose))]

@@ -36,6 +36,7 @@ def motion(clip):
 @pytest.mark.slow
 def test_jello_is_removed_inside_the_crop_and_the_path_can_be_saved(clip, motion, tmp_path):
     stages = set()
+    motion = replace(motion, edge_change=None)  # so that every solve gives a plain crop
     solution = solve_motion(motion, HIGH, video=probe(clip), progress=lambda stage, *_: stages.add(stage))
     assert {"trajectory", "refine"} <= stages and "track" not in stages
     save_path(solution.path, solution.evidence, tmp_path / "path.npz")
