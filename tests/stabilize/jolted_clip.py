@@ -19,13 +19,14 @@ def jolted_frames():
     return np.array([scene[y : y + HEIGHT, x : x + WIDTH] for x, y in corners])
 
 
-def write_jolted(file, tinted=(), pix_fmt="yuv444p"):
-    """Write the clip as FFV1. The `tinted` frames have another chroma, by which their pixels can be recognised."""
+def write_jolted(file, tinted=(), tinted_rim_px=0, pix_fmt="yuv444p"):
+    """Write the clip as FFV1. The `tinted` frames and the rim have another chroma, which identifies their pixels."""
     with av.open(str(file), "w") as out:
         stream = out.add_stream("ffv1", rate=30)
         stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = WIDTH, HEIGHT, pix_fmt
         for index, luma in enumerate(jolted_frames()):
-            chroma = np.full_like(luma, TINT if index in tinted else NEUTRAL)
+            inner = np.full_like(luma, TINT if index in tinted else NEUTRAL)[2 * tinted_rim_px :, 2 * tinted_rim_px :]
+            chroma = np.pad(inner, tinted_rim_px, constant_values=TINT)
             out.mux(stream.encode(av.VideoFrame.from_ndarray(np.stack([luma, chroma, chroma]), "yuv444p")))
         out.mux(stream.encode(None))
     return file

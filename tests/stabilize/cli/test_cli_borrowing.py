@@ -11,7 +11,17 @@ from stabilize.cli.boundary import run
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.path_file import load_path
 from tests.released.saved import SAVED
-from tests.stabilize.jolted_clip import FRAMES, JOLTS, NEUTRAL, TIGHT, jolted_frames, planes_of, write_jolted
+from tests.stabilize.jolted_clip import (
+    FRAMES,
+    HEIGHT,
+    JOLTS,
+    NEUTRAL,
+    TIGHT,
+    WIDTH,
+    jolted_frames,
+    planes_of,
+    write_jolted,
+)
 from tests.stabilize.note_kinds import kinds
 
 pytestmark = pytest.mark.slow
@@ -196,3 +206,16 @@ def test_an_earlier_motion_gets_a_plain_crop_and_a_note_where_that_costs_somethi
     assert "edges_unmeasured" not in note_kinds(record(*words, *TIGHT, *PLAIN))
     assert "edges_unmeasured" not in note_kinds(record(*words, "--max-crop", "0.5"))
     assert "ignored_setting" in note_kinds(record(*words, "--max-borrow", "0.1"))
+
+
+@pytest.mark.parametrize("options", [("--tripod",), ("--aspect", "3:2"), ("--zoom", "static")], ids=str)
+def test_other_framings_borrow_too(options, video, record, tmp_path):
+    report = record("run", video, *TIGHT, *options, "-o", tmp_path / "out.mkv", "--mask", tmp_path / "mask.mkv")
+    assert report["most_borrowed"] > 0.01 and (planes_of(tmp_path / "mask.mkv")[24, 0] == 128).any()
+
+
+def test_no_strip_comes_from_outside_the_active_area(record, tmp_path):
+    video = write_jolted(tmp_path / "in.mkv", tinted_rim_px=8)
+    area = "--active-area", f"8,8,{WIDTH - 16},{HEIGHT - 16}", "--remove-bars"
+    assert record("run", video, *TIGHT, *area, *LOSSLESS, "-o", tmp_path / "out.mkv")["most_borrowed"] > 0.01
+    assert (planes_of(tmp_path / "out.mkv")[:, 1:] == NEUTRAL).all()

@@ -260,6 +260,17 @@ def test_menus_a_bit_rate_and_full_frame_reach_the_command(browser: Chromium, se
     says(browser, "#problem", "“Bit rate”")
 
 
+def test_the_widest_strip_is_set_in_percent_and_the_summary_follows(browser: Chromium, served: Served) -> None:
+    open_page(browser, served)
+    change(browser, "set-path-max_crop", "2", "change")
+    says(browser, "#verdict", "borrowed")
+    change(browser, "set-path-max_borrow", "1", "change")
+    says(browser, "#command", "--max-borrow 0.01")
+    browser.drag("#switch-full-frame", MIDDLE)
+    says(browser, "#set-path-max_borrow-reason", "“Full frame”")
+    assert complaints(browser) == []
+
+
 def test_without_a_log_the_horizon_is_inactive_and_advice_names_controls(browser: Chromium, served: Served) -> None:
     open_page(browser, served)
     says(browser, "#set-path-horizon_deg-reason", "gyro log")
