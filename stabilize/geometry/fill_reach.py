@@ -4,7 +4,7 @@ They are a few *near* frames on both sides, and the *anchors* within reach. Anch
 video, so consecutive output frames use the same ones, which reduces flicker.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, rate_factor
 
@@ -16,10 +16,8 @@ ANCHOR_INTERVAL_S = 1 / 6
 FRAMES_AHEAD_MAX = 48
 # While the output stands still, a mosaic of up to four more frames serves each section of a shot that is this long.
 MOSAIC_SECTION_S = 30.0
-# The strips of a crop come from fewer frames, because the default must stay small: about 18 are held at any frame rate.
+# The strips of a crop come from fewer frames, because the default must stay small: about 20 are held at any frame rate.
 STRIP_NEAR_STEPS = (1, 2, 3)
-STRIP_REACH_S = 0.6
-STRIP_ANCHOR_INTERVAL_S = 0.1
 STRIP_FRAMES_AHEAD = 10
 
 
@@ -53,6 +51,4 @@ def fill_reach(interval_s: float) -> FillReach:
 
 def strip_reach(interval_s: float) -> FillReach:
     """Return the reach within which a crop borrows strips, like `fill_reach`."""
-    rate_hz = rate_factor(interval_s) / REFERENCE_INTERVAL_S
-    before, anchor_every = round(STRIP_REACH_S * rate_hz), round(STRIP_ANCHOR_INTERVAL_S * rate_hz)
-    return FillReach(before, STRIP_FRAMES_AHEAD, anchor_every, STRIP_NEAR_STEPS)
+    return replace(fill_reach(interval_s), after=STRIP_FRAMES_AHEAD, near=STRIP_NEAR_STEPS)

@@ -72,7 +72,10 @@ def covered_radii(camera: CameraPath, parameters: CoverageParameters) -> Float16
 def neighbour_outlines(
     camera: CameraPath, frames: Index, shot: slice, reach: FillReach, parameters: CoverageParameters
 ) -> tuple[Float, Float]:
-    """Return the radii (m, k, RAYS) that m frames of a shot and their neighbours cover, and the mismatch of each."""
+    """Return the radii (m, k, RAYS) that m frames of a shot and their neighbours cover, and the mismatch of each.
+
+    The first of the k is the frame itself.
+    """
     by_phase = [reach.offsets(phase) for phase in range(reach.anchor_every)]
     count = 1 + max(map(len, by_phase))
     offsets = np.array([[0] * (count - len(row)) + row for row in by_phase])

@@ -1,5 +1,7 @@
 """How wide a strip a crop may borrow beyond each side of its frame: what neighbouring frames were seen to agree on."""
 
+from dataclasses import replace
+
 import numpy as np
 
 from stabilize.core import CameraPath, Float, FrameGeometry
@@ -18,11 +20,11 @@ SIDE_RAYS = np.roll(np.arange(RAYS).reshape(4, -1), -1, axis=0)
 def strip_depths(camera: CameraPath, frames: Index, parameters: CoverageParameters) -> Float:
     """Return how far (m, 4, k) reliable neighbours extend m frames of a shot at the k rays of each side, in units."""
     reach, shot = strip_reach(camera.timeline.interval_s), shot_containing(camera.shots, int(frames[0]))
-    radius = np.empty((len(frames), RAYS))
+    beyond, parameters = np.empty((len(frames), RAYS)), replace(parameters, faded_edge=parameters.strip_faded_edge)
     for chunk in spool.chunks(len(frames), camera.wobble, camera.mismatch, size=CHUNK_FRAMES):
         outline, mismatch = neighbour_outlines(camera, frames[chunk], shot, reach, parameters)
-        radius[chunk] = (outline * (mismatch <= parameters.strip_mismatch)).max(axis=1)
-    return np.asarray(np.maximum(radius - 1, 0)[:, SIDE_RAYS] * np.tile(half_span(camera.geometry), 2)[:, None])
+        beyond[chunk] = (outline * (mismatch <= 1)).max(axis=1) - outline[:, 0]
+    return np.asarray(beyond[:, SIDE_RAYS] * np.tile(half_span(camera.geometry), 2)[:, None])
 
 
 def usable_depth(depths: Float, reached: Float, geometry: FrameGeometry) -> Float:

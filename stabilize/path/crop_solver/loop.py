@@ -83,7 +83,7 @@ def _solve_window(data: SolverInput, frames: slice) -> Float:
             # The price is linearised at the present excess, or at first at the largest, so that it need not grow.
             is_first = finished in (1, parameters.plain_rounds + 1)
             price = np.outer(objective.price * room.price, 1 / room.frame)
-            constraints.append(corners.priced(edge, price, (bound - edge) * is_first * parameters.first_excess))
+            constraints.append(corners.priced(edge, price, (bound - edge) * is_first))
         placement = placement + minimise(band, gradient, constraints)
         # The optimiser keeps the scale's bounds only to a tolerance.
         placement[:, SCALE] = 1 if room.is_scale_fixed else np.maximum(placement[:, SCALE], scale_min)

@@ -71,16 +71,14 @@ class ObjectiveParameters:
     """Its period divided by 2 pi, in smoothing times."""
     rounds: int = 14
     """Number of times that the weights are computed; at least 1."""
-    borrow_price: float = 3.0
-    """Cost of a borrowed strip, over that of the crop which would avoid it. Below 1, the window would outgrow the frame."""
+    borrow_price: float = 1.5
+    """Cost of a borrowed strip, over that of the crop which would avoid it. Below 1, the window would keep growing."""
     fill_price: float = 0.3
     """The same for a filled border."""
     plain_rounds: int = 3
     """Number of rounds without strips, which show what a plain crop would cost. It must be below `rounds`."""
     borrowing_crops: tuple[float, float] = (0.03, 0.05)
     """Fractions of the width that a plain crop would lose, between which the allowed strip grows to its full width."""
-    first_excess: float = 0.5
-    """Fraction of the allowed strip or border at which its price is first linearised."""
     horizon: float = 10.0
     """Cost per radian of horizon tilt, in crop prices. It exceeds what levelling crops, so only the limit stops it."""
     target: float = 2.0
@@ -91,29 +89,38 @@ class ObjectiveParameters:
 
 
 @dataclass(frozen=True)
-class CoverageParameters:
-    """The corridor of an output whose border is filled from neighbouring frames.
-
-    Each of the first three values alone gives a `CameraPath.mismatch` of 1. They were fitted to the renderer's
-    confidence in neighbours on real clips.
-    """
+class MismatchParameters:
+    """What gives a `CameraPath.mismatch` of 1, each by itself. The defaults are those of a filled border."""
 
     parallax: float = 0.55
     """Distance that the tracks at the frame's edge travel against the camera path."""
+    track_noise: float = 0.0
+    """The part of that distance in each pair which does not count."""
     step_error: float = 0.09
     """Sum of the standard errors of the steps, at 30 fps."""
+    change_levels: float = 100.0
+    """`Motion.edge_change` that lasts for `EDGE_LAG_S`. It counts by its square."""
+    noise_levels: float = 6.0
+    """The part of that change which noise, blur and resampling cause in a static scene."""
     foreground_s: float = 1.2
-    """Time between the frames, multiplied by the fraction of the frame that has texture but moves differently."""
+    """For a motion without `edge_change`: the time between the frames, multiplied by the fraction of the frame that has
+    texture but moves differently."""
+
+
+@dataclass(frozen=True)
+class CoverageParameters:
+    """What neighbouring frames add to a frame: the corridor of a filled border, and the strips of a crop."""
+
+    border: MismatchParameters = MismatchParameters()
+    """For a filled border. Counting only neighbours that are almost certain to fit would leave more shake than a crop."""
+    strip: MismatchParameters = MismatchParameters(parallax=0.1, track_noise=0.001, change_levels=26.0)
+    """For a strip, which is planned from neighbours with a mismatch of up to 1. A ghost there is worse than sway."""
     mismatch_levels: tuple[float, float, float] = (0.28, 0.5, 1.0)
-    """Largest mismatch of a usable neighbour in a bad, a typical and a good case."""
-    edge_noise_levels: float = 6.0
-    """`Motion.edge_change` that noise, blur and resampling cause in a static scene."""
-    edge_levels: float = 60.0
-    """Change beyond that which gives a mismatch of 1 within `EDGE_LAG_S`."""
-    strip_mismatch: float = 0.28
-    """Largest mismatch of a neighbour from which a crop plans to borrow."""
+    """Largest mismatch of a filled border's neighbour in a bad, a typical and a good case."""
     faded_edge: float = 0.008
     """Width at the edge of a neighbour in which the renderer fades it out, and which therefore does not count."""
+    strip_faded_edge: float = 0.003
+    """The same for the strips of a crop."""
     planned_fraction: float = 0.3
     """Fraction of `path.max_invented` that the solver plans with. The rest is a reserve for errors of prediction."""
     tolerance: float = 0.1

@@ -14,7 +14,7 @@ from stabilize.core.sphere_camera import SphereCamera
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.geometry.turn import fast_shift, with_turns
 from stabilize.path.measure import SolvedPath
-from stabilize.path.mismatch import border_mismatch, strip_mismatch
+from stabilize.path.mismatch import edge_mismatch
 from stabilize.path.solvers import SolverTask, run_solver
 from stabilize.pipeline.parameters import Parameters
 from stabilize.pipeline.solve_plan import SolveInputs
@@ -32,11 +32,12 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
 
     camera, motion, config = fused.camera, fused.motion, fused.config
     speed_up = config.render.hyperlapse
-    if config.path.invented_limit is not None:
-        steadied = with_turns(camera, fast_shift(camera, config.fuse.wobble_s))
-        camera = replace(camera, mismatch=border_mismatch(steadied, motion, parameters.path.coverage))
-    elif config.path.borrow_limit and speed_up is None:  # The frames of a hyperlapse are too far apart.
-        camera = replace(camera, mismatch=strip_mismatch(camera, motion, parameters.path.coverage))
+    # A crop borrows only what the analysis has seen to agree, and the frames of a hyperlapse are too far apart.
+    may_borrow = config.path.borrow_limit > 0 and motion.edge_change is not None and speed_up is None
+    if may_borrow or config.path.invented_limit is not None:
+        steadied, coverage = with_turns(camera, fast_shift(camera, config.fuse.wobble_s)), parameters.path.coverage
+        mismatch = edge_mismatch(steadied, motion, coverage.strip if may_borrow else coverage.border)
+        camera = replace(camera, mismatch=mismatch)
     task = SolverTask(
         camera,
         fused.rotation,
