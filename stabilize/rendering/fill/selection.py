@@ -12,7 +12,7 @@ from functools import partial
 import numpy as np
 
 from stabilize.core import Float32, StablePath, WarpField
-from stabilize.geometry.fill_reach import fill_reach
+from stabilize.geometry.fill_reach import FillReach, fill_reach
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.rendering.fill.layers import Placement, locate_nodes
 from stabilize.rendering.frames.matching import SourceFrame
@@ -62,10 +62,12 @@ class Neighbour:
         return Neighbour(self.source, lambda: field or self.field, self.grid, self.nearness, mask)
 
 
-def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement) -> list[Neighbour]:
-    """Return the neighbours that are considered for filling (`geometry.fill_reach`), on the grid of `own`."""
+def find_candidates(
+    window: Window, slot: Slot, path: StablePath, own: Placement, reach_of: Callable[[float], FillReach] = fill_reach
+) -> list[Neighbour]:
+    """Return the neighbours within a reach of `geometry.fill_reach`, on the grid of `own`."""
     index, interval_s = window.centre.index, path.timeline.interval_s
-    reach, near_frames = fill_reach(interval_s), NEAR_FRAMES * rate_factor(interval_s)
+    reach, near_frames = reach_of(interval_s), NEAR_FRAMES * rate_factor(interval_s)
     sources = (window.first_from(index + offset) for offset in reach.offsets(index))
     return [
         Neighbour(

@@ -11,17 +11,22 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, Float32
+from stabilize.geometry import banded
 from stabilize.rendering.fill.layers import Placement, ramp, sample_overview
+from stabilize.rendering.fill.lighting import chroma_at_nodes
 from stabilize.rendering.strips.strip import KNOT_NODES, Strip, usable_depth_px
 
-BLURS = 3.0, 3.0, 1.5, 0.7  # standard deviation in each step; a step finds a shift of up to about twice that
+BLURS = 3.0, 2.0, 0.8  # standard deviation in each step; a step finds a shift of up to about twice that
+SHIFT_NODES_MAX = 8.0  # A neighbour that seems to be off by more shows something else.
 BAND_NODES = 6.0  # depth at which a node's weight has fallen to 1/e, since it is the seam that must fit
 OUTLIER_LEVELS = 12.0  # difference in 8-bit levels that halves a node's weight
-# Penalties, in squared levels, on the shift (x, y) and the brightness: on their changes between knots, and on their size.
+# Penalties on a knot's shift (x, y) and brightness, in squared levels: on their change to the next, and on their size.
 STIFFNESS = np.array([150.0, 150.0, 30.0])
 SHRINKAGE = np.array([1.0, 1.0, 0.2])
 AGREEMENT_LEVELS = 24.0, 12.0  # remaining RMS difference at which a neighbour is rejected, and fully accepted
 AGREEMENT_SIGMA_NODES = 3.0  # of the window along the strip for that difference
+TINT_SIGMA_NODES = 8.0  # the same for the difference in chroma, which is corrected
+TINT_NOISE_LEVELS = 1.0  # Smaller differences in chroma come from the codec.
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,8 +35,8 @@ class Alignment:
 
     placement: Placement
     """Its corrected position."""
-    brightening: Float32
-    """The 8-bit levels to add to it."""
+    levels: Float32
+    """(channels, ...) the 8-bit levels to add to its luma and chroma."""
     agreement: Float32
     """From 0 to 1, how well it shows what the frame shows beside the strip."""
 
@@ -40,11 +45,11 @@ def align_in_strip(strip: Strip, neighbour: Placement) -> Alignment:
     """Correct the placement of a neighbour's nodes in a strip."""
 
     def turned(values: Float32) -> Float32:
-        return np.ascontiguousarray(values.T if strip.is_upright else values)
+        return np.ascontiguousarray(values.mT if strip.is_upright else values)
 
     source, depth = neighbour.source, turned(strip.depth)
-    own = turned(sample_overview(strip.own.source.overview, strip.own))
-    px = np.array([turned(neighbour.source_px[..., axis]) for axis in (0, 1)])
+    own = turned(strip.colours[0])
+    px = turned(neighbour.source_px.transpose(2, 0, 1))
     rows, cols = depth.shape
     px_per_node = np.column_stack(
         [(px[:, 0, -1] - px[:, 0, 0]) / (cols - 1), (px[:, -1, 0] - px[:, 0, 0]) / (rows - 1)]
@@ -62,29 +67,39 @@ def align_in_strip(strip: Strip, neighbour: Placement) -> Alignment:
         if sigma is None:
             break
         terms = cv2.GaussianBlur(cv2.merge([*slopes, valid, difference]), (0, 0), sigma)
-        knots += _step(knots, terms, valid * nearness / (1 + (terms[..., 3] / OUTLIER_LEVELS) ** 2))
+        knots = _step(knots, terms, valid * nearness / (1 + (terms[..., 3] / OUTLIER_LEVELS) ** 2))
+        knots[:, :2] = knots[:, :2].clip(-SHIFT_NODES_MAX, SHIFT_NODES_MAX)
         along = cv2.resize(knots.T.astype(np.float32), (cols, 3))
         moved, brightening = px + (px_per_node @ along[:2])[:, None], along[2]
 
+    placement = replace(neighbour, source_px=turned(moved).transpose(1, 2, 0))
     weight = valid * nearness**2
-    sums = np.array([(weight * difference**2).sum(axis=0), weight.sum(axis=0)])
-    squares, total = cv2.GaussianBlur(sums, (0, 1), AGREEMENT_SIGMA_NODES)
-    agreement = ramp(np.sqrt(squares / np.maximum(total, 1e-6)), *AGREEMENT_LEVELS) * (total > 1e-6)
-    placement = replace(neighbour, source_px=np.dstack([turned(plane) for plane in moved]))
-    return Alignment(placement, turned(brightening[None]), turned(agreement[None]))
+    error = np.sqrt(_mean_along(difference[None] ** 2, weight, AGREEMENT_SIGMA_NODES))
+    agreement = ramp(error, *AGREEMENT_LEVELS) * _mean_along(valid[None], weight, AGREEMENT_SIGMA_NODES)
+    tint = _mean_along(turned(strip.colours[1:] - chroma_at_nodes(placement)), weight * agreement, TINT_SIGMA_NODES)
+    levels = np.vstack([brightening, tint - tint.clip(-TINT_NOISE_LEVELS, TINT_NOISE_LEVELS)])
+    return Alignment(placement, turned(levels[:, None]), turned(agreement))
+
+
+def _mean_along(values: Float32, weight: Float32, sigma: float) -> Float32:
+    """Return the weighted means (c, along) of values (c, across, along) in a window; 0 where it has no weight."""
+    sums = cv2.GaussianBlur(np.vstack([weight.sum(axis=0), (values * weight).sum(axis=1)]), (0, 1), sigma)
+    return np.asarray(sums[1:] / np.maximum(sums[0], 1e-6), np.float32)
 
 
 def _step(knots: Float, terms: Float32, weight: Float32) -> Float:
-    """Return the Gauss-Newton step (k, 3) of the knots.
+    """Return the knots (k, 3) after a Gauss-Newton step.
 
-    `terms` (rows, cols, 4) are the derivatives of the difference by a knot's three values, and the difference itself.
+    `terms` (across, along, 4) are the derivatives of the difference by a knot's three values, and the difference.
     """
-    count = len(knots)
-    by_knot, weighted = (one.swapaxes(0, 1).reshape(count, -1, 4) for one in (terms, terms * weight[..., None]))
-    moments = weighted.swapaxes(1, 2) @ by_knot
-    changes = np.diff(np.eye(count), axis=0)
-    penalty = np.kron(changes.T @ changes, np.diag(STIFFNESS)) + np.diag(np.tile(SHRINKAGE, count))
-    gradient = moments[:, :3, 3].ravel() + penalty @ knots.ravel()
-    each = np.arange(count)
-    penalty.reshape(count, 3, count, 3)[each, :, each] += moments[:, :3, :3]
-    return np.asarray(-np.linalg.solve(penalty, gradient).reshape(count, 3))
+    by_knot = terms.swapaxes(0, 1).reshape(len(knots), -1, 4)
+    moments = (by_knot * weight.T.reshape(len(knots), -1, 1)).swapaxes(1, 2) @ by_knot
+    right_side = np.matvec(moments[:, :3, :3], knots) - moments[:, :3, 3]
+    band = np.zeros((len(knots), 3, 4))  # each unknown's entries from the diagonal downwards
+    for below in range(3):
+        band[:, : 3 - below, below] = moments[:, :3, :3].diagonal(below, 1, 2)
+    band[:, :, 0] += SHRINKAGE
+    band[:-1, :, 0] += STIFFNESS
+    band[1:, :, 0] += STIFFNESS
+    band[:-1, :, 3] = -STIFFNESS
+    return banded.solve(banded.factorise(band.reshape(-1, 4).T), right_side.ravel()).reshape(-1, 3)

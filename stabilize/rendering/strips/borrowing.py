@@ -4,23 +4,22 @@ Each strip takes the nearest neighbour that covers it, aligned and checked again
 continues is drawn out of the frame's own edge. Nothing is inpainted, and no pixel inside the frame changes.
 """
 
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
-from functools import cache
+from collections.abc import Iterator
+from dataclasses import replace
 
 import cv2
 import numpy as np
 
-from stabilize.core import Float32, StablePath, WarpField
+from stabilize.core import Float32, StablePath
 from stabilize.geometry.fill_reach import strip_reach
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.rendering.fill.borders import overhang_px
 from stabilize.rendering.fill.contours import find_roots
-from stabilize.rendering.fill.layers import alignment_grid, locate_nodes, sample_overview
+from stabilize.rendering.fill.layers import alignment_grid, locate_nodes, sample_bilinear, sample_overview
 from stabilize.rendering.fill.lighting import add_levels
 from stabilize.rendering.fill.mask import WEIGHT_MIN
+from stabilize.rendering.fill.selection import Neighbour, find_candidates
 from stabilize.rendering.fill.stretch import STRIP_FRACTION
-from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.strips.alignment import align_in_strip
@@ -32,22 +31,11 @@ from stabilize.video.frame import Frame
 
 LAYERS_MAX = 4  # neighbours per strip
 DISTANCE_COST = 0.015  # fraction of what is missing that a neighbour must cover in addition, per frame at 30 fps
+FADE_SCORE = 0.12  # lead of a neighbour over one from the other direction, below which the two are cross-faded
 GAIN_MIN = 0.02  # fraction of the strip that another neighbour must cover
 OPAQUE_WEIGHT = 0.5  # below this total weight, the neighbours fade into the stretched edge
+LEVELS_MIN = 0.5  # A smaller correction of brightness or colour would be rounded away.
 PROBES = 64  # the number of missing nodes at which neighbours are compared before they are chosen
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class _Candidate:
-    """A neighbouring frame."""
-
-    source: SourceFrame
-    field: Callable[[], WarpField]
-    """Returns the field from the output to it, which is computed once."""
-    cost: float
-    """Its `DISTANCE_COST`."""
-    mask: Float32 | None
-    """The part of it that may be shown (`Placement.mask`)."""
 
 
 def borrow_strips(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
@@ -57,12 +45,14 @@ def borrow_strips(window: Window, slot: Slot, path: StablePath, out: Frame, warp
     warp(centre.frame, field, out)
     if overhang_px(field, centre.frame.size).max() <= OVERHANG_MIN_PX:
         return None
-    whole, candidates = locate_nodes(centre, field, alignment_grid(out.size)), _candidates(window, slot, path)
+    whole = locate_nodes(centre, field, alignment_grid(out.size))
+    neighbours = find_candidates(window, slot, path, whole, strip_reach)
+    costs = {one: _cost(one.source.index - centre.index, path.timeline.interval_s) for one in neighbours}
     is_recorded = np.ones_like(whole.seen)
     for strip in find_strips(whole, field, out.size):
         target = out.region(strip.tile.y, strip.tile.x)
         borrowed = replace(target, planes=tuple(plane.copy() for plane in target.planes), buffer=None)
-        opacity = _blend_neighbours(strip, candidates, borrowed, warp)
+        opacity = _blend_neighbours(strip, costs, borrowed, warp)
         if (stretched := (1 - opacity) * (strip.depth < 1)).max() > OPACITY_MIN:
             _stretch_edge(strip, stretched, borrowed, warp)
         _copy_beyond_frame(strip, borrowed, target)
@@ -72,64 +62,81 @@ def borrow_strips(window: Window, slot: Slot, path: StablePath, out: Frame, warp
     return np.dstack([own_weight, np.maximum(is_recorded, own_weight >= WEIGHT_MIN)])
 
 
-def _candidates(window: Window, slot: Slot, path: StablePath) -> list[_Candidate]:
-    """Return the neighbours within `strip_reach`, nearest first."""
-    index, interval_s = window.centre.index, path.timeline.interval_s
-    sources = (window.first_from(index + offset) for offset in strip_reach(interval_s).offsets(index))
-    candidates = [
-        _Candidate(
-            source,
-            cache(lambda other=other: path.field(other, slot.time_s)),
-            DISTANCE_COST * abs(other - index) / rate_factor(interval_s),
-            window.scene_mask(source),
-        )
-        for other, source in {source.index: source for source in sources}.items()
-        if other != index
-    ]
-    return sorted(candidates, key=lambda one: one.cost)
+def _cost(offset: int, interval_s: float) -> float:
+    """Return the fraction of a strip that a neighbour, `offset` frames later, must cover in addition to be chosen.
+
+    Later frames are held only a short way ahead. Their cost rises to that of the earliest frame, so they fade in.
+    """
+    reach = strip_reach(interval_s)
+    entering = max(offset / reach.after, 0) ** 4 * (reach.before - reach.after)
+    return DISTANCE_COST * (abs(offset) + entering) / rate_factor(interval_s)
 
 
-def _blend_neighbours(strip: Strip, candidates: list[_Candidate], out: Frame, warp: Warp) -> Float32:
+def _blend_neighbours(strip: Strip, costs: dict[Neighbour, float], out: Frame, warp: Warp) -> Float32:
     """Blend neighbours into a strip's tile, each behind the earlier ones. Return their opacity (rows, cols)."""
-    weight, brightening = np.zeros((2, *strip.depth.shape), np.float32)
-    for candidate in _best_candidates(strip, candidates, weight):
-        aligned = align_in_strip(strip, strip.place(candidate.source, candidate.field(), candidate.mask))
+    weight, levels = np.zeros_like(strip.depth), np.zeros((len(strip.colours), *strip.depth.shape), np.float32)
+    for candidate, fraction in _chosen_neighbours(strip, costs, weight):
+        aligned = align_in_strip(strip, strip.place(candidate.source, candidate.field, candidate.mask))
         placement = aligned.placement
         seen = (usable_depth_px(placement) / placement.source.px_per_sample).clip(0, 1)
         if candidate.mask is not None:
             seen *= sample_overview(candidate.mask, placement)
-        new = (1 - weight) * seen * aligned.agreement
+        new = fraction * (1 - weight) * seen * aligned.agreement
         weight += new
         opacity = np.divide(new, weight, out=np.zeros_like(new), where=weight > 0)
-        brightening += opacity * (aligned.brightening - brightening)
+        levels += opacity * (aligned.levels - levels)
         warp_and_blend(placement.source.frame, placement.source_px, opacity * (strip.depth < 2), out, warp)
-    add_levels(out, 0, brightening)
+    for channel, added in enumerate(levels):
+        if np.abs(added).max() > LEVELS_MIN:
+            add_levels(out, channel, added)
     return np.minimum(weight / OPAQUE_WEIGHT, 1)
 
 
-def _best_candidates(strip: Strip, candidates: list[_Candidate], weight: Float32) -> Iterator[_Candidate]:
-    """Yield the best remaining neighbour for a strip. The caller adds each to the `weight` before the next."""
-    is_beyond, remaining = strip.depth < 0, list(candidates)
+def _chosen_neighbours(
+    strip: Strip, costs: dict[Neighbour, float], weight: Float32
+) -> Iterator[tuple[Neighbour, float]]:
+    """Yield neighbours, each with the fraction of the missing weight that it may take.
+
+    The caller adds each to the `weight` (rows, cols) before the next. The first one is cross-faded with a close rival
+    from the other direction in time, because a sudden change from an earlier frame to a later one would flicker.
+    """
+    is_beyond, remaining = strip.depth < 0, dict(costs)
     least_nodes = max(GAIN_MIN * np.count_nonzero(is_beyond), 1)
-    for _ in range(LAYERS_MAX):
+    for layer in range(LAYERS_MAX):
         missing = np.argwhere(is_beyond & (weight < OPAQUE_WEIGHT))
         if len(missing) < least_nodes:
             return
         probes = _in_output(strip, missing[np.linspace(0, len(missing) - 1, PROBES).astype(int)])
-        best, best_score = None, -np.inf
-        for one in remaining:
-            if 1 - one.cost <= best_score:
-                break  # the others would lose even if they covered everything, so they need not be placed
-            source_px = one.field().source_px
-            at_nodes = probes * np.subtract(source_px.shape[1::-1], 1, dtype=np.float32)
-            probes_px = cv2.remap(source_px, at_nodes[None], None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-            covered = inside_image(probes_px, one.source.frame.size, one.source.px_per_sample).mean()
-            if covered * len(missing) >= least_nodes and covered - one.cost > best_score:
-                best, best_score = one, covered - one.cost
-        if best is None:
+        scores = _scores(remaining, probes, least_nodes / len(missing), 0 if layer else FADE_SCORE)
+        if not scores:
             return
-        remaining.remove(best)
-        yield best
+        best, *others = sorted(scores, key=scores.__getitem__, reverse=True)
+        index = strip.own.source.index
+        rival = next((one for one in others if (one.source.index > index) != (best.source.index > index)), None)
+        lead = 1.0 if layer or rival is None else (scores[best] - scores[rival]) / FADE_SCORE
+        del remaining[best]
+        yield best, min((1 + lead) / 2, 1)
+        if rival is not None and lead < 1:
+            del remaining[rival]
+            yield rival, 1
+
+
+def _scores(costs: dict[Neighbour, float], probes: Float32, least: float, margin: float) -> dict[Neighbour, float]:
+    """Return the fraction of some points (k, 2) of `_in_output` that neighbours cover, less their cost.
+
+    Those are left out that cover less than `least`, or cannot come within `margin` of the best.
+    """
+    scores: dict[Neighbour, float] = {}
+    for one in sorted(costs, key=costs.__getitem__):
+        if 1 - costs[one] + margin <= max(scores.values(), default=-np.inf):
+            break  # the others would lose even if they covered everything, so they need not be placed
+        source_px = one.field.source_px
+        at_nodes = probes * np.subtract(source_px.shape[1::-1], 1, dtype=np.float32)
+        x, y = (sample_bilinear(source_px[..., axis], *at_nodes.T[:, None]) for axis in (0, 1))
+        covered = inside_image(np.dstack([x, y]), one.source.frame.size, 0).mean()
+        if covered >= least:
+            scores[one] = covered - costs[one]
+    return scores
 
 
 def _in_output(strip: Strip, nodes: np.ndarray) -> Float32:

@@ -8,7 +8,8 @@ import numpy as np
 
 from stabilize.core import Float32, WarpField
 from stabilize.rendering.fill.gap import depth_px
-from stabilize.rendering.fill.layers import Placement, edge_margin_px, locate_nodes
+from stabilize.rendering.fill.layers import Placement, edge_margin_px, locate_nodes, sample_overview
+from stabilize.rendering.fill.lighting import chroma_at_nodes
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.warp.tiles import Tile
 
@@ -27,6 +28,8 @@ class Strip:
     """Its nodes in the frame itself, about one for each sample of the frame's overview."""
     depth: Float32
     """(rows, cols) how far they lie inside the usable part of the frame, in those samples; negative outside."""
+    colours: Float32
+    """(channels, rows, cols) the frame's luma and chroma at the nodes, in 8-bit levels."""
     is_upright: bool
     """Whether it runs along a column of the output, and not along a row."""
 
@@ -66,4 +69,5 @@ def _strip_in(tile: Tile, source: SourceFrame, field: WarpField, is_upright: boo
     along = int(not is_upright)
     grid[along] = KNOT_NODES * max(round(grid[along] / KNOT_NODES), 1)
     own = locate_nodes(source, WarpField(tile.at_nodes(field.source_px)), (grid[0], grid[1]))
-    return Strip(tile, own, usable_depth_px(own) / source.px_per_sample, is_upright)
+    colours = np.array([sample_overview(source.overview, own), *chroma_at_nodes(own)])
+    return Strip(tile, own, usable_depth_px(own) / source.px_per_sample, colours, is_upright)
