@@ -64,6 +64,8 @@ class Objective:
         zoom_speed = self._mean(np.log(np.abs(self._steps[:, 0])) / self._spans_s[0][:, 0], parameters.medium_sigma_s)
         self._followed_zoom_speed = zoom_speed / (1 + (zoom_speed / parameters.leaning_speed) ** 4)
         kept_zoom_speed = parameters.radius * (zoom_speed - self._followed_zoom_speed)
+        if data.room.is_scale_fixed:  # The slow zoom then stays, but it is no reason to give up a hold.
+            self._followed_zoom_speed *= 0
         # These factors convert the squared components of each order into squared distances.
         self._metric = np.ones((len(ORDERS), len(COMPONENTS)))
         self._metric[[CORRECTION, ACCELERATION, JERK], SCALE] = parameters.crop_radius**2
