@@ -17,7 +17,7 @@ GUARD_TITLE = "test that fails without it"
 STUDIES = (
     *(f"quality.{name}" for name in ("comparison", "dvs_definitions", "published", "robustness", "online", "depth")),
     *(f"quality.{name}" for name in ("unseen", "headline", "local_warps", "ablation", "depth_ablation", "metrics")),
-    *("quality.misleading_layers", "features.fill_ablation"),
+    *("quality.misleading_layers", "features.fill_ablation", "features.strips"),
     *(f"speed.{name}" for name in ("features", "runs", "scaling", "stages", "long_recordings", "live")),
     *("speed.streaming", "speed.log_only", "gyro.live", "gyro.real_ois"),
     *(f"gyro.{name}" for name in ("recordings", "unlogged_ois", "reading", "excerpts", "log_alone", "log_check")),

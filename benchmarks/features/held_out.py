@@ -77,10 +77,10 @@ def open_scene(source: Path, frames: int, folder: Path) -> Scene:
     return Scene(cut, path, lumas, truth)
 
 
-def write_lossless(source: Path, target: Path, frames: int, *filters: str) -> Path:
+def write_lossless(source: Path, target: Path, frames: int, *filters: str, codec: Sequence[str] = ("ffv1",)) -> Path:
     """Write the first frames of a clip as yuv420p, after some of FFmpeg's filters."""
     output = ("-frames:v", str(frames), "-fps_mode", "passthrough", "-vf", ",".join(["format=yuv420p", *filters]))
-    call([*FFMPEG, "-i", str(source), "-map", "0:v:0", *output, "-c:v", "ffv1", str(target)])
+    call([*FFMPEG, "-i", str(source), "-map", "0:v:0", *output, "-c:v", *codec, str(target)])
     return target
 
 

@@ -1,5 +1,6 @@
 """Solve and render a clip in this process, for comparing luma with a ground truth."""
 
+from collections.abc import Iterator
 from pathlib import Path
 
 from stabilize import Config, analyse, solve
@@ -11,6 +12,7 @@ from stabilize.rendering.renderer import FrameRenderer, output_frames
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
 from stabilize.video.decode.reader import read_frames
+from stabilize.video.frame import Frame
 from stabilize.video.probe import probe
 from stabilize.video.span import Span
 
@@ -38,3 +40,10 @@ def render_with_masks(file: Path, path: StablePath) -> tuple[list[UInt8], list[U
     renderer = FrameRenderer(probe(file), path, RenderConfig(interpolation="bicubic"), masks=True)
     frames = list(renderer.frames())
     return [frame.planes[0] for frame in frames], [renderer.pop_mask(frame.pts).planes[0] for frame in frames]
+
+
+def frames_with_masks(file: Path, path: StablePath) -> Iterator[tuple[Frame, UInt8]]:
+    """Yield the output frames as a default run renders them, each with its mask, without keeping them."""
+    renderer = FrameRenderer(probe(file), path, RenderConfig(), masks=True)
+    for frame in renderer.frames():
+        yield frame, renderer.pop_mask(frame.pts).planes[0]
