@@ -275,6 +275,7 @@ def test_without_a_log_the_horizon_is_inactive_and_advice_names_controls(browser
     open_page(browser, served)
     says(browser, "#set-path-horizon_deg-reason", "gyro log")
     browser.drag("[aria-label='Maximum horizon tilt']", MIDDLE)
+    change(browser, "set-path-max_borrow", "0", "change")  # so that the crop limit leaves shake
     change(browser, "set-path-max_crop", "1", "change")
     assert "--" not in says(browser, "#notes", "“Maximum crop: ")
     assert "--horizon" not in says(browser, "#command", "--max-crop 0.01") and complaints(browser) == []
@@ -460,6 +461,7 @@ def test_a_nudged_log_fits_worse_either_way_and_is_not_compared_again(browser: C
 def test_a_clip_of_a_batch_is_tuned_and_stabilised_again(browser: Chromium, clip: Path, tmp_path: Path) -> None:
     clips = [str(copy_start(clip, tmp_path / name, FRAMES)) for name in ("a.mp4", "b.mp4")]
     words = [sys.executable, "-m", "stabilize", "batch", *clips, "-o", str(tmp_path / "out"), "--tune", "--no-browser"]
+    words += ["--max-borrow", "0"]  # so that the crop limit leaves shake
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as batch:
         try:
             assert batch.stdout is not None
