@@ -1,7 +1,7 @@
 """How much memory a clip needs, so that several at a time fit the machine.
 
 Measured with H.264 at medium: 145 MB at 360 rows, 687 MB at 1080, 857 MB with `--border fill`.
-It does not grow with the length.
+A crop that borrows takes about a tenth more than a plain one. Memory does not grow with the length.
 """
 
 import math
