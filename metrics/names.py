@@ -49,7 +49,7 @@ _ROBUST = {
     "pulse": ("sharpness pulse", "RMS change of the sharpness within half a second, as the blur of shake causes it."),
     "soft_frames": ("soft frames", "Fraction of the frames that are clearly more blurred than those around them."),
     "visible_min": ("minimum cropping ratio", "Cropping ratio of the most tightly cropped frame."),
-    "empty": ("border area", "Mean fraction of the output that is black or filled instead of showing its input frame."),
+    "empty": ("border area", "Mean fraction of the output that is black, filled or borrowed from other frames."),
     "empty_max": ("maximum border area", "Border area of the worst frame."),
     "black_max": ("maximum black area", "Fraction of the worst frame that is black although the scene is not."),
     "edge_hits": ("frames with border", "Fraction of the frames that extend beyond their input frame."),

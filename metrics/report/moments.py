@@ -61,7 +61,10 @@ def worst_moments(judgement: Judgement) -> tuple[Moment, ...]:
         moments.append(Moment(float(t_s[i]), f"minimum cropping ratio, {frames['visible'][i]:.2f}"))
         j = int(np.nanargmax(frames["empty"]))
         if frames["empty"][j] > MIN_EMPTY_SHARE:
-            moments.append(Moment(float(t_s[j]), f"border on {100 * frames['empty'][j]:.1f} % of the frame"))
+            # Only a black border is a fault in itself. Another one may be faultless, but is worth a look.
+            is_black = (judgement["black_max"].value or 0) > frames["empty"][j] / 2
+            border = "black border" if is_black else "borrowed strip or filled border"
+            moments.append(Moment(float(t_s[j]), f"{border} on {100 * frames['empty'][j]:.1f} % of the frame"))
     return tuple(sorted(moments, key=lambda m: m.t_s))
 
 
