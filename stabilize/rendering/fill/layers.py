@@ -21,9 +21,10 @@ from stabilize.rendering.warp.sampling import inside_image, sample_nodes
 from stabilize.rendering.warp.tiles import resample
 
 NODES_LONG_SIDE = OVERVIEW_PX
-EDGE_PX = 1.0  # the ignored margin of a frame whose outermost pixels are dark or mixed with a border
-CLEAN_EDGE_PX = -0.5  # any other frame is used up to the outer edges of those pixels
-EDGE_STEPS = 0.08, 0.16  # relative difference in mean luma from the line two pixels further in: clean, and not clean
+EDGE_PX = 1.0  # the ignored margin of a frame whose pixels are not at hand to look for a rim
+CLEAN_EDGE_PX = -0.5  # A frame without a rim is used up to the outer edges of its outermost pixels.
+RIM_LINES = 4  # the widest rim that is found in a frame of up to 960 px; the analysis sees a wider one as a change
+RIM_STEP = 0.06  # relative step in mean luma from one line to the next that ends a rim, beyond the scene's own steps
 ALIGNMENT_CELLS = 80  # along the long side of the grid on which frames are compared
 RESIDUAL_LEVELS = 8.0  # the residual after alignment, in 8-bit levels, that halves the weight of the flow there
 BLOCK_NODES = 2  # side of a block, as in kernels.h: similarity is smooth, so each block has one estimate
@@ -78,16 +79,22 @@ def alignment_grid(size: tuple[int, int]) -> tuple[int, int]:
 
 def edge_margin_px(source: SourceFrame) -> float:
     """Return how far inside the centres of a frame's outermost pixels its usable area begins."""
-    return source.cached(_measure_edge)
-
-
-def _measure_edge(source: SourceFrame) -> float:
-    luma = source.frame.planes[0]
-    lines = [side[:3].sum(axis=1).tolist() for side in (luma, luma[::-1], luma.T, luma.T[::-1])]
-    step = max(abs(sums[0] - sums[-1]) / max(sums[-1], 1) for sums in lines)
     # If the seam is narrower than a pixel, the outermost pixel may share a wholly inpainted chroma sample.
-    clean_edge_px = CLEAN_EDGE_PX if max(luma.shape) >= NODES_LONG_SIDE else 0.0
-    return float(np.interp(step, EDGE_STEPS, (clean_edge_px, EDGE_PX)))
+    clean_edge_px = CLEAN_EDGE_PX if max(source.frame.size) >= NODES_LONG_SIDE else 0.0
+    return float(max(source.cached(rim_lines))) or clean_edge_px
+
+
+def rim_lines(source: SourceFrame) -> tuple[int, ...]:
+    """Return how many lines at the left, right, top and bottom of a frame are dark or mixed with a border."""
+    luma = source.frame.planes[0]
+    lines = min(max(RIM_LINES, max(luma.shape) // NODES_LONG_SIDE), (min(luma.shape) - 1) // 2)
+    counts = []
+    for side in (luma.T, luma.T[::-1], luma, luma[::-1]):
+        sums = side[: 2 * lines + 1, :: max(lines // 2, 1)].sum(axis=1, dtype=float)
+        outer, inner = np.split(np.abs(np.diff(sums)), 2)
+        tolerance = RIM_STEP * sums[lines] + 2 * inner.max(initial=0)
+        counts.append(int(np.flatnonzero(outer > tolerance).max(initial=-1)) + 1)
+    return tuple(counts)
 
 
 def locate_nodes(

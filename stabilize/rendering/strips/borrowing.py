@@ -23,7 +23,7 @@ from stabilize.rendering.fill.stretch import STRIP_FRACTION
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
 from stabilize.rendering.strips.alignment import align_in_strip
-from stabilize.rendering.strips.strip import OVERHANG_MIN_PX, Strip, find_strips, usable_depth_px
+from stabilize.rendering.strips.strip import OVERHANG_MIN_PX, Strip, find_strips, usable_bounds_px, usable_depth_px
 from stabilize.rendering.warp.backends import Warp
 from stabilize.rendering.warp.sampling import inside_image
 from stabilize.rendering.warp.tiles import OPACITY_MIN, nodes_to_pixels, warp_and_blend
@@ -78,7 +78,9 @@ def _blend_neighbours(strip: Strip, costs: dict[Neighbour, float], out: Frame, w
     for candidate, fraction in _chosen_neighbours(strip, costs, weight):
         aligned = align_in_strip(strip, strip.place(candidate.source, candidate.field, candidate.mask))
         placement = aligned.placement
-        seen = (usable_depth_px(placement) / placement.source.px_per_sample).clip(0, 1)
+        # It fades out within one sample, across its edge, but before any rim.
+        sample_px = placement.source.px_per_sample
+        seen = (usable_depth_px(placement, 1 + OPAQUE_WEIGHT * sample_px) / sample_px + OPAQUE_WEIGHT).clip(0, 1)
         if candidate.mask is not None:
             seen *= sample_overview(candidate.mask, placement)
         new = fraction * (1 - weight) * seen * aligned.agreement
@@ -151,7 +153,7 @@ def _stretch_edge(strip: Strip, opacity: Float32, out: Frame, warp: Warp) -> Non
     source, source_px = strip.own.source, strip.own.source_px
     roots = find_roots(source, source_px.reshape(-1, 2), np.ones_like(source.overview))
     distance_px = np.maximum(STRIP_FRACTION * roots.depth_px, -roots.depth_px)  # a node inside the frame stays
-    shown_px = roots.inside(distance_px).clip(0, np.subtract(source.frame.size, 1, dtype=np.float32))
+    shown_px = roots.inside(distance_px).clip(*usable_bounds_px(source))
     warp_and_blend(source.frame, shown_px.reshape(source_px.shape), opacity, out, warp)
 
 

@@ -7,13 +7,12 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, WarpField
-from stabilize.rendering.fill.gap import depth_px
-from stabilize.rendering.fill.layers import Placement, edge_margin_px, locate_nodes, sample_overview
+from stabilize.rendering.fill.layers import Placement, locate_nodes, rim_lines, sample_overview
 from stabilize.rendering.fill.lighting import chroma_at_nodes
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.warp.tiles import Tile
 
-BAND_FRACTION = 0.03  # of the frame's long side: the depth inside its edge at which neighbours are compared with it
+BAND_SAMPLES = 9  # of a frame's overview: the depth inside its edge to which neighbours are compared with it
 ALIGNED_PX = 4  # a tile starts at a multiple of this, so that chroma keeps its siting
 KNOT_NODES = 8  # along a strip, the nodes that share one estimate of a neighbour's misalignment
 OVERHANG_MIN_PX = 0.5  # Up to this far beyond the frame, the warp repeats its outermost pixels.
@@ -38,9 +37,21 @@ class Strip:
         return locate_nodes(source, WarpField(self.tile.at_nodes(field.source_px)), self.depth.shape, mask)
 
 
-def usable_depth_px(at: Placement) -> Float32:
-    """Return how far nodes (rows, cols) lie inside their frame, without a dark or mixed rim; negative outside."""
-    return depth_px(at) - np.float32(edge_margin_px(at.source))
+def usable_bounds_px(source: SourceFrame, clearance_px: float = 1.0) -> Float32:
+    """Return the least and the greatest position (2, 2) in a frame that a strip may adjoin or show.
+
+    They leave out a dark rim, which would be a line across the output, and a clearance for interpolation beside it.
+    """
+    rim = np.array(source.cached(rim_lines), np.float32).reshape(2, 2).T
+    rim += clearance_px * (rim > 0)
+    return np.array([rim[0] - 0.5, np.subtract(source.frame.size, 0.5) - rim[1]], np.float32)
+
+
+def usable_depth_px(at: Placement, clearance_px: float = 1.0) -> Float32:
+    """Return how far nodes (rows, cols) lie within the `usable_bounds_px` of their frame; negative outside."""
+    (left, top), (right, bottom) = usable_bounds_px(at.source, clearance_px)
+    x, y = at.source_px[..., 0], at.source_px[..., 1]
+    return np.asarray(np.minimum(np.minimum(x - left, right - x), np.minimum(y - top, bottom - y)))
 
 
 def find_strips(whole: Placement, field: WarpField, size: tuple[int, int]) -> Iterator[Strip]:
@@ -48,13 +59,15 @@ def find_strips(whole: Placement, field: WarpField, size: tuple[int, int]) -> It
     source, (x, y) = whole.source, whole.source_px.transpose(2, 0, 1)
     width, height = source.frame.size
     px_per_node = np.divide(size, np.subtract(x.shape[::-1], 1))
-    for inside_px in (x + 0.5, width - 0.5 - x, y + 0.5, height - 0.5 - y):
+    for inside_px, rim_px in zip(
+        (x + 0.5, width - 0.5 - x, y + 0.5, height - 0.5 - y), source.cached(rim_lines), strict=True
+    ):
         if inside_px.min() >= -OVERHANG_MIN_PX:
             continue
         is_upright = bool(np.ptp(inside_px[0]) / size[0] > np.ptp(inside_px[:, 0]) / size[1])
         across = int(is_upright)  # the axis of the arrays
-        is_needed = (inside_px < edge_margin_px(source) + 0.5).any(axis=across, keepdims=True)
-        is_near = (inside_px < BAND_FRACTION * max(width, height)) & is_needed
+        is_needed = (inside_px < rim_px + 1).any(axis=across, keepdims=True)
+        is_near = (inside_px < BAND_SAMPLES * source.px_per_sample) & is_needed
         left, top, cols, rows = cv2.boundingRect(is_near.view(np.uint8))
         spare = (1, 2) if is_upright else (2, 1)  # nodes at each end
         start = np.subtract((left, top), spare) * px_per_node // ALIGNED_PX * ALIGNED_PX
