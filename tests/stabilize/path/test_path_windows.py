@@ -4,7 +4,9 @@ import numpy as np
 import pytest
 
 from stabilize.geometry.crop import half_span, margins
-from stabilize.path.crop_solver.shrink import shrink_into_frame
+from stabilize.path.crop_solver.parameters import ObjectiveParameters
+from stabilize.path.crop_solver.room import room_of
+from stabilize.path.crop_solver.shrink import shrink_into_room
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.crop_solver.windows import OVERLAP_FRAMES, WINDOW_FRAMES
 from stabilize.path.similarity import SimilarityPath
@@ -44,7 +46,8 @@ def test_a_shot_of_any_length_can_be_shrunk_into_the_frame(frames: int) -> None:
     camera = camera_of(shaky_steps(frames, 2), 0.003)
     pose = np.tile([0.97, 0.0, 0.0, 0.0], (frames, 1))
     pose[frames // 2, 2] = 0.06  # a few hundredths outside
-    shrunk = shrink_into_frame(camera, slice(0, frames), pose)
+    room = room_of(camera, PathConfig(), (0, 0), ObjectiveParameters())
+    shrunk = shrink_into_room(camera, slice(0, frames), pose, room.frame, room, uniform=False)
     assert shrunk.shape == pose.shape
     assert margins(camera, shrunk, slice(0, frames))[1].max() <= 0
     assert np.abs(np.diff(np.hypot(shrunk[:, 0], shrunk[:, 1]))).max() < 0.02

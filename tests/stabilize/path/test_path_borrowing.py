@@ -1,0 +1,70 @@
+"""The default crop leaves its frame by a thin strip, and only where neighbours show that strip and agree."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from stabilize.geometry.similarity import compose, inverse, to_real
+from stabilize.path.coverage import RAYS
+from stabilize.path.crop_solver.solve import solve_path
+from stabilize.path.measure import shake
+from stabilize.settings import PathConfig
+from tests.stabilize.path.shaking_camera import camera_of, field_of_frame, over_pixels
+
+FRAMES, SIZE = 120, np.array([640, 360])
+BOTTOM = slice(RAYS // 2, 3 * RAYS // 4)
+
+
+def swaying(amplitude, changing=slice(0), shots=()):
+    """Return a camera that sways up and down once a second. The scene changes beside the rays `changing`."""
+    pose = np.stack([np.ones(FRAMES), 1j * amplitude * np.sin(np.arange(FRAMES) * 2 * np.pi / 30)], axis=1)
+    mismatch = np.zeros((FRAMES, RAYS), np.float32)
+    mismatch[:, changing] = 2 * np.arange(FRAMES)[:, None]
+    return replace(camera_of(to_real(compose(inverse(pose[1:]), pose[:-1])), 0.001, shots=shots), mismatch=mismatch)
+
+
+def strips(path):
+    """Return by which fractions (n, 4) of the frame the warp leaves it at the left, top, right and bottom."""
+    fields = np.array([over_pixels(field_of_frame(path, index)) for index in range(0, FRAMES, 2)])
+    return np.hstack([-fields.min(axis=(1, 2)), fields.max(axis=(1, 2)) - SIZE + 1]).clip(min=0) / np.tile(SIZE, 2)
+
+
+@pytest.mark.parametrize("options", [{}, {"zoom": "static"}, {"max_borrow": 0.02}])
+def test_strips_steady_a_sway_that_exceeds_the_crop_and_keep_both_limits(options):
+    camera, config = swaying(0.15), PathConfig(**options)
+    path, plain = solve_path(camera, config), solve_path(camera, replace(config, max_borrow=0))
+    assert shake(path)[1].shift_percent < 0.6 * shake(plain)[1].shift_percent
+    assert config.max_borrow / 2 < strips(path).max() <= config.max_borrow
+    assert path.crop.max() <= config.max_crop + 1e-12
+    assert not strips(plain).any()
+
+
+@pytest.mark.parametrize("changing", [BOTTOM, slice(29, 30)], ids=["side", "one segment"])
+def test_nothing_is_borrowed_where_the_scene_changes(changing):
+    _, top, _, bottom = strips(solve_path(swaying(0.15, changing), PathConfig())).max(axis=0)
+    assert top > 0.02
+    assert bottom == 0
+
+
+def test_no_strip_is_planned_that_no_frame_of_the_shot_shows():
+    shots = tuple(slice(start, start + 6) for start in range(0, FRAMES, 6))
+    path = solve_path(swaying(0.6, shots=shots), PathConfig())
+    assert path.borrows
+    for shot in shots:
+        for index in range(shot.start, shot.stop):
+            rows = np.array(
+                [
+                    path.field(other, path.timeline.time_at(index)).source_px[[0, -1], 16, 1]
+                    for other in range(shot.start, shot.stop)
+                ]
+            )
+            assert rows[:, 0].max() > -1.5
+            assert rows[:, 1].min() < SIZE[1] + 0.5
+
+
+@pytest.mark.parametrize("camera", [swaying(0.008), replace(swaying(0.15), mismatch=None)], ids=["calm", "unmeasured"])
+def test_calm_or_unmeasured_footage_gets_exactly_the_plain_crop(camera):
+    path, plain = solve_path(camera, PathConfig()), solve_path(camera, PathConfig(max_borrow=0))
+    assert not path.borrows
+    np.testing.assert_array_equal(path.crop_pose, plain.crop_pose)
