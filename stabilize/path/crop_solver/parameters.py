@@ -73,7 +73,7 @@ class ObjectiveParameters:
     """Number of times that the weights are computed; at least 1."""
     borrow_price: float = 1.5
     """Cost of a borrowed strip, over that of the crop which would avoid it. Below 1, the window would keep growing."""
-    fill_price: float = 0.3
+    fill_price: float = 0.2
     """The same for a filled border."""
     plain_rounds: int = 3
     """Number of rounds without strips, which show what a plain crop would cost. It must be below `rounds`."""
