@@ -20,7 +20,7 @@ from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.advice.crop_limit import AT_LIMIT_FRAMES, MAX_CROP_LEAST, larger_max_crop
 from stabilize.reporting.advice.footage import footage_suggestions
 from stabilize.reporting.advice.lock import lock_warnings
-from stabilize.reporting.advice.trials import EXCERPT_S, shake_ratios
+from stabilize.reporting.advice.trials import EXCERPT_S, shake_ratios, whole_shake_ratios
 from stabilize.settings import AxisStrength, PathConfig
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import LEAST_SQUARES
@@ -99,7 +99,7 @@ def _smaller_crop(path: SimilarityPath, config: PathConfig, parameters: PathPara
     before, after = shake(path)
     if after.shift_percent < thresholds.crop_pays_ratio * before.shift_percent:
         return
-    if max(shake_ratios(path, 0, config, replace(config, max_crop=limit / 2), parameters)) < thresholds.harmless_ratio:
+    if max(whole_shake_ratios(path, replace(config, max_crop=limit / 2), parameters)) < thresholds.harmless_ratio:
         yield notes.smaller_crop_suffices(Option("--max-crop", f"{limit / 2:g}"))
 
 

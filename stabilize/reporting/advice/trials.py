@@ -29,15 +29,13 @@ def shake_ratios(
     Both settings are solved quickly for the frames around `frame`. If either has no solution, the ratios are infinite,
     so that nothing is suggested and the run goes on.
     """
-    camera, start_s = _excerpt(path.camera, frame)
-    # A trial has no `lock_at_s`, and must not borrow where the real path could not.
-    config, changed = (replace(one, max_borrow=path.max_borrow) for one in (config, changed))
-    quick = replace(parameters, objective=replace(parameters.objective, rounds=ROUNDS))
-    try:
-        before, after = (_shakes(camera, counted_from(one, start_s), quick) for one in (config, changed))
-    except SolveError:
-        return np.inf, np.inf
-    return after[0] / before[0], after[1] / before[1]
+    before, after = (_trial(path, frame, one, parameters) for one in (config, changed))
+    return _ratios(after, before)
+
+
+def whole_shake_ratios(path: SimilarityPath, changed: PathConfig, parameters: PathParameters) -> tuple[float, float]:
+    """Like `shake_ratios`, for a path of at most EXCERPT_S. Its own shake is known, and may be less than a trial's."""
+    return _ratios(_trial(path, 0, changed, parameters), path)
 
 
 def _excerpt(camera: CameraPath, frame: int) -> tuple[CameraPath, float]:
@@ -51,10 +49,27 @@ def _excerpt(camera: CameraPath, frame: int) -> tuple[CameraPath, float]:
     return select_frames(camera, frames, Timeline(timeline.pts[frames], timeline.time_base)), timeline.time_at(first)
 
 
-def _shakes(camera: CameraPath, config: PathConfig, parameters: PathParameters) -> tuple[float, float]:
-    """Return the shake of the background and of the subject that a solve leaves, in percent of the long side."""
-    config = replace(config, lock_at_s=None, auto_smoothness=False)
-    path = solve_path(camera, config, error=camera.error, parameters=parameters)
+def _trial(path: SimilarityPath, frame: int, config: PathConfig, parameters: PathParameters) -> SimilarityPath | None:
+    """Solve the frames around one frame of a path quickly; None if there is no solution."""
+    camera, start_s = _excerpt(path.camera, frame)
+    # A trial has no `lock_at_s`, and must not borrow where the real path could not.
+    config = replace(counted_from(config, start_s), lock_at_s=None, auto_smoothness=False, max_borrow=path.max_borrow)
+    quick = replace(parameters, objective=replace(parameters.objective, rounds=ROUNDS))
+    try:
+        return solve_path(camera, config, error=camera.error, parameters=quick)
+    except SolveError:
+        return None
+
+
+def _ratios(after: SimilarityPath | None, before: SimilarityPath | None) -> tuple[float, float]:
+    if after is None or before is None:
+        return np.inf, np.inf
+    background, subject = np.divide(_shakes(after), _shakes(before)).tolist()
+    return background, subject
+
+
+def _shakes(path: SimilarityPath) -> tuple[float, float]:
+    """Return the shake of the background and of the subject that a path leaves, in percent of the long side."""
     of_subject = subject_shake(path)
     subject_percent = 0.0 if of_subject is None else of_subject[1].shift_percent
     return shake(path)[1].shift_percent + SHAKE_FLOOR_PERCENT, subject_percent + SHAKE_FLOOR_PERCENT

@@ -107,13 +107,16 @@ def test_a_binding_crop_limit_suggests_the_full_frame_which_is_steadier():
 
 @pytest.mark.slow
 @pytest.mark.skipif(not (TEST_DATA / "clips/slowrot.mp4").exists(), reason=NO_TEST_DATA)
-def test_less_crop_is_offered_where_more_does_not_pay():
-    motion = analyse(TEST_DATA / "clips/slowrot.mp4", end=8)
-    assert "smaller_crop_suffices" in kinds(motion) and "crop_limit_binds" not in kinds(motion)
+@pytest.mark.parametrize(("max_borrow", "suffices"), [(0, True), (0.04, False)])
+def test_less_crop_is_offered_where_more_does_not_pay(max_borrow, suffices):
+    motion, borrowing = analyse(TEST_DATA / "clips/slowrot.mp4", end=8), f"path.max_borrow={max_borrow}"
+    assert ("smaller_crop_suffices" in kinds(motion, borrowing)) == suffices
+    assert "crop_limit_binds" not in kinds(motion, borrowing)
     smaller, usual = (
-        solve_motion(motion, with_settings(Config(), [f"path.max_crop={limit}"])).evidence for limit in (0.1, 0.2)
+        solve_motion(motion, with_settings(Config(), [f"path.max_crop={limit}", borrowing])).evidence
+        for limit in (0.1, 0.2)
     )
-    assert smaller.shake_after.shift_percent < 1.05 * usual.shake_after.shift_percent
+    assert (smaller.shake_after.shift_percent < 1.05 * usual.shake_after.shift_percent) == suffices
     assert smaller.crop_kept > usual.crop_kept + 0.1
 
 
