@@ -36,7 +36,8 @@ def usable_depth(depths: Float, reached: Float, geometry: FrameGeometry) -> Floa
     usable = np.empty_like(reached)
     for side in range(4):
         along = 1 - side % 2
-        position = points[side, :, along]
+        # Where the rays cross that side of the window.
+        position = np.outer(reached[:, side], points[side, :, along] / np.abs(points[side, :, 1 - along]))
         is_spanned = (position <= reached[:, [along]]) & (position >= -reached[:, [along + 2]])
         usable[:, side] = np.where(is_spanned, depths[:, side], depths[:, side].max(axis=1, keepdims=True)).min(axis=1)
     return usable

@@ -71,7 +71,7 @@ class ObjectiveParameters:
     """Its period divided by 2 pi, in smoothing times."""
     rounds: int = 14
     """Number of times that the weights are computed; at least 1."""
-    borrow_price: float = 1.5
+    borrow_price: float = 1.25
     """Cost of a borrowed strip, over that of the crop which would avoid it. Below 1, the window would keep growing."""
     fill_price: float = 0.2
     """The same for a filled border."""
