@@ -79,7 +79,8 @@ class FrameRenderer:
             *deprecation_warnings(config.fill_net),
         )
         """Complete when `frames` has ended."""
-        self.invented = InventedArea(self.path)
+        self._borrows = bool(getattr(self.path, "borrows", False))  # a plug-in's own kind of path never does
+        self.invented = InventedArea(self.path, borrows=self._borrows)
         """The invented area of the frames that were rendered so far."""
         self._config = config
         self._warped_size, self._filters = self.size, None
@@ -215,7 +216,8 @@ class FrameRenderer:
         path, config, stereo = self.path, self._config, self.info.video.stereo
         restores_stereo = config.restore == "nafssr"
         eye_config = replace(config, restore=None) if restores_stereo else config
-        eyes = [_eye_composer(path, eye_config) for _ in range(2 if stereo else 1)]  # each caches data of its frames
+        # Each eye has its own, because a composer caches data of its frames.
+        eyes = [_eye_composer(path, eye_config, borrows=self._borrows) for _ in range(2 if stereo else 1)]
         if stereo is None:
             eyes = [self._with_hold_mosaics(eyes[0])]
         if config.pin_overlays:
@@ -285,9 +287,9 @@ def _schedule(input_span: Span, output: MediaInfo, path: StablePath, config: Ren
     return schedule(output, path.timeline)
 
 
-def _eye_composer(path: StablePath, config: RenderConfig) -> Composer:
+def _eye_composer(path: StablePath, config: RenderConfig, *, borrows: bool) -> Composer:
     """Return the composer of one view. Optional steps are imported on demand, to keep the start of a run short."""
-    composer = borrowing_composer() if getattr(path, "borrows", False) else COMPOSERS[path.border]
+    composer = borrowing_composer() if borrows else COMPOSERS[path.border]
     # A network replaces the whole border, and that of an expanded canvas is too wide to stretch anything over it.
     if path.border == "fill" and (config.no_stretch or config.fill_net or max(path.margin) > 0):
         composer = filling_composer(stretches=False)

@@ -13,10 +13,10 @@ from stabilize.rendering.fill.mask import WEIGHT_MIN
 class InventedArea:
     """Records the invented fraction of the output for each frame of a path, if it shows neighbouring frames."""
 
-    def __init__(self, path: StablePath) -> None:
+    def __init__(self, path: StablePath, *, borrows: bool = False) -> None:
         self.fractions: Float32 = np.full(len(path.timeline), np.nan, np.float32)
         """(n,) the largest fraction among the outputs of each source frame; NaN if none was measured."""
-        self._is_filled, self._lock = path.border == "fill" or getattr(path, "borrows", False), Lock()
+        self._is_filled, self._lock = path.border == "fill" or borrows, Lock()
 
     def measure(self, composer: Composer) -> Composer:
         """Wrap the composer of one view so that its frames are measured."""
