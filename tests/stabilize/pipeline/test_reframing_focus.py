@@ -241,4 +241,5 @@ def test_the_crop_keeps_the_head_of_a_person_who_stands_still(segmentation, tmp_
         shown = [(frame, crown + shift) for frame, shift in enumerate(shifts) if crown[0, 1] + shift[1] > 0.03 * HEIGHT]
         return min(points_to_output(path, frame, point)[0, 1] for frame, point in shown)
 
-    assert headroom_px(solve(motion, video=probe(clip))) > 0 > headroom_px(solve(motion))
+    assert headroom_px(solve(motion, video=probe(clip), max_borrow=0)) > 0 > headroom_px(solve(motion, max_borrow=0))
+    assert headroom_px(solve(motion, video=probe(clip))) > 0
