@@ -159,7 +159,10 @@ def _stretch_edge(strip: Strip, opacity: Float32, out: Frame, warp: Warp) -> Non
 
 def _copy_beyond_frame(strip: Strip, borrowed: Frame, target: Frame) -> None:
     """Copy those samples of a strip's tile that cover no pixel of the frame itself."""
-    is_beyond = nodes_to_pixels(strip.depth, target.size) < 0
+    # The positions are interpolated, and not the depth, which would round off the frame's corners.
+    x, y = nodes_to_pixels(strip.own.source_px, target.size).transpose(2, 0, 1)
+    (left, top), (right, bottom) = usable_bounds_px(strip.own.source)
+    is_beyond = (x < left) | (x > right) | (y < top) | (y > bottom)
     for layout, plane, other in zip(target.layout.planes, target.planes, borrowed.planes, strict=True):
         down, across = 1 << layout.height_shift, 1 << layout.width_shift
         wholly = cv2.erode(is_beyond.view(np.uint8), np.ones((down, across), np.uint8), anchor=(0, 0))

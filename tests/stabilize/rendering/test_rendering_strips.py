@@ -3,7 +3,8 @@
 import numpy as np
 import pytest
 
-from stabilize.rendering.compose import COMPOSERS, borrowing_composer
+from stabilize.core import WarpField, field_nodes
+from stabilize.rendering.compose import COMPOSERS, borrowing_composer, with_fields
 from stabilize.rendering.fill.mask import NEIGHBOURS, OWN, SYNTHETIC, with_masks
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
@@ -71,6 +72,25 @@ def test_no_pixel_inside_the_frame_changes():
     y, x = np.indices((HEIGHT, WIDTH))
     assert (mask[(x < 6) | (y >= HEIGHT - 4)] == NEIGHBOURS).all()
     assert (mask[(x > 6) & (y < HEIGHT - 5)] == OWN).all()
+
+
+@pytest.mark.parametrize("shift", [(20, 12), (-22, 18)])
+def test_no_pixel_in_the_corner_of_a_large_frame_changes(shift):
+    """There, the nodes of a strip are several pixels apart."""
+    width, height = size = 1920, 160
+    nodes = np.dstack(np.meshgrid(field_nodes(2, width), field_nodes(2, height))).astype(np.float32)
+    path = with_fields(jolt(shift), lambda index, time_s: WarpField(nodes - np.float32(shift) * (index == JOLTED)))
+    frames = [picture(shift if index == JOLTED else (0, 0), 10 * index, size=size) for index in range(5)]
+    frames[JOLTED].planes[0][::2, ::2] += 8  # what no neighbour shows
+    sources = [SourceFrame(index, path.timeline.time_at(index), frame) for index, frame in enumerate(frames)]
+    borrowed, plain = (
+        list(output_frames(sources, path, open_backend(RenderConfig(), "left"), composer))[JOLTED].planes[0]
+        for composer in (borrowing_composer(), COMPOSERS["crop"])
+    )
+    y, x = np.indices((height, width)) - np.reshape(shift[::-1], (2, 1, 1))
+    is_inside = (x >= 0) & (x < width) & (y >= 0) & (y < height)
+    np.testing.assert_array_equal(borrowed[is_inside], plain[is_inside])
+    assert (borrowed != plain).any()
 
 
 def test_another_scene_is_rejected_for_the_stretched_edge():
