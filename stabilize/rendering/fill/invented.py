@@ -16,7 +16,7 @@ class InventedArea:
     def __init__(self, path: StablePath, *, borrows: bool = False) -> None:
         self.fractions: Float32 = np.full(len(path.timeline), np.nan, np.float32)
         """(n,) the largest fraction among the outputs of each source frame; NaN if none was measured."""
-        self._is_filled, self._lock = path.border == "fill" or borrows, Lock()
+        self._shows_neighbours, self._lock = path.border == "fill" or borrows, Lock()
 
     def measure(self, composer: Composer) -> Composer:
         """Wrap the composer of one view so that its frames are measured."""
@@ -27,7 +27,7 @@ class InventedArea:
             with self._lock:
                 self.fractions[index] = np.fmax(self.fractions[index], fraction)
 
-        return composer.then(record) if self._is_filled else composer
+        return composer.then(record) if self._shows_neighbours else composer
 
 
 def invented_fraction(coverage: Float32) -> float:

@@ -23,7 +23,7 @@ from stabilize.rendering.warp.tiles import resample
 NODES_LONG_SIDE = OVERVIEW_PX
 EDGE_PX = 1.0  # the ignored margin of a frame whose pixels are not at hand to look for a rim
 CLEAN_EDGE_PX = -0.5  # A frame without a rim is used up to the outer edges of its outermost pixels.
-RIM_LINES = 4  # the widest rim that is found in a frame of up to 960 px; the analysis sees a wider one as a change
+RIM_LINES = 4  # the widest rim that is found, or one node if that is more; the analysis sees a wider one as a change
 RIM_STEP = 0.06  # relative step in mean luma from one line to the next that ends a rim, beyond the scene's own steps
 ALIGNMENT_CELLS = 80  # along the long side of the grid on which frames are compared
 RESIDUAL_LEVELS = 8.0  # the residual after alignment, in 8-bit levels, that halves the weight of the flow there

@@ -1,7 +1,8 @@
 """Complete a crop that leaves its frame with strips from neighbouring frames.
 
 Each strip takes the nearest neighbour that covers it, aligned and checked against the frame. What no neighbour
-continues is drawn out of the frame's own edge. Nothing is inpainted, and no pixel inside the frame changes.
+continues is drawn out of the frame's own edge. Nothing is inpainted, and no pixel inside the frame changes, apart from
+its rim (`rim_lines`).
 """
 
 from collections.abc import Iterator
