@@ -84,6 +84,8 @@ class FrameMotion:
     """(3, 3) the direct fit, if it lies on the background and is precise (`fitting.pair`); not stored."""
     screen: Float32 | None = None
     """This pair's `Assignment.screen`; not stored."""
+    coherence: Float32 | None = None
+    """Its `View.coherence`; not stored."""
     edge_change: UInt8 | None = None
     """This pair's `Motion.edge_change`, once the frame's motion is final; None if it is unknown."""
 

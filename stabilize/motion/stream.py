@@ -120,6 +120,7 @@ class MotionStream:
         is_thorough = is_whole and not geometry.is_sphere  # live video has no time for people, and borrows no strips
         net = people_net() if is_thorough else None
         self._edges = EdgeMeter(geometry, tick_s) if is_thorough else None
+        self._stages += [self._edges] if self._edges else []
         self._outliner = None if net is None else Outliner(net, geometry.rotation, parameters)
         self._half_extent = geometry.half_extent
         self._px_per_unit = geometry.half_long_px
@@ -187,8 +188,6 @@ class MotionStream:
             log_pair(frame, self._time_s(frame.pts), self._px_per_unit)
         if self._observed:
             frames = [replace(frame, tracked=self._tracked.pop(frame.pts, None)) for frame in frames]
-        if self._edges is not None:
-            frames = [self._edges.measured(frame) for frame in frames]
         return self._followed(frames)
 
     def _followed(self, frames: list[FrameMotion]) -> list[FrameMotion]:

@@ -80,6 +80,7 @@ class CameraEstimator:
             texture=view.corners.texture,
             overlay=view.overlay,
             contrast=view.picture.deviation / 255,
+            coherence=view.coherence,
         )
         if previous is not None:
             assert view.matches is not None

@@ -75,6 +75,7 @@ class LayerAssigner:
             self._start_shot(view)
         elif not view.is_duplicate:  # In a duplicate, everything stops at once, which would pass for shake.
             pair = self._add_pair(previous, view)
+            view = replace(view, coherence=self._compare_gradients(view))
         self._waiting.append((view if self._keeps_pixels else without_pixels(view), pair))
         if self._live:
             period = self._thresholds.live_update_steps * self._stride
@@ -110,10 +111,15 @@ class LayerAssigner:
         pair = _Pair(previous.corners, pair_cells(previous, view))
         self._pairs = [*self._pairs, pair][-self._window_pairs :]
         self._pair_count += 1
-        if self._pair_count % (self._thresholds.coherence_steps * self._stride) == 0:
-            earlier, self._gradients = self._gradients, Gradients(view.picture.gray)
-            self._coherence.append(coherence(earlier, self._gradients))
         return pair
+
+    def _compare_gradients(self, view: View) -> Float32 | None:
+        """Record and return the coherence of the latest pair's later view, if one is due."""
+        if self._pair_count % (self._thresholds.coherence_steps * self._stride):
+            return None
+        earlier, self._gradients = self._gradients, Gradients(view.picture.gray)
+        self._coherence.append(coherence(earlier, self._gradients))
+        return self._coherence[-1]
 
     def _decide(self) -> None:
         """Classify the window that ends with the latest pair, unless the shot is too short for that."""

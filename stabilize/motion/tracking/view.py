@@ -76,6 +76,8 @@ class View:
     """The layers of its matches; None if they were not classified."""
     excluded: Float32 | None = None
     """How far the user's masks exclude each block (rows, cols), from 0 to 1; None unless they change with time."""
+    coherence: Float32 | None = None
+    """For every few frames, their `geometry.coherence` (rows, cols) with the previous such frame."""
 
 
 def prepare_view(shown: Shown) -> View:

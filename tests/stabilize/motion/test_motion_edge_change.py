@@ -2,6 +2,7 @@
 
 from fractions import Fraction
 
+import cv2
 import numpy as np
 import pytest
 
@@ -22,6 +23,12 @@ def undisturbed(image, index):
 
 def overlay(image, index):
     image[-14:, 100:220] = np.where(np.arange(120) // 12 % 2, 255, 0)
+
+
+def watermark(image, index):
+    ink = cv2.putText(np.zeros(image.shape, np.uint8), "watermark", (100, HEIGHT - 16), 0, 0.6, 255) > 0
+    image[-40:] = 120  # a plain ground, on which a second copy would be seen
+    image[ink] += 25
 
 
 def passer_by(image, index):
@@ -49,7 +56,7 @@ def test_a_static_scene_agrees_on_all_sides_and_is_borrowed():
 
 
 @pytest.mark.slow_after_first
-@pytest.mark.parametrize("disturb", [passer_by, overlay, flashing_light])
+@pytest.mark.parametrize("disturb", [passer_by, overlay, watermark, flashing_light])
 def test_nothing_is_borrowed_at_a_side_that_does_not_follow_the_camera(disturb):
     motion = motion_with(disturb)
     by_side = np.median(motion.edge_change.reshape(-1, 4, 12).max(axis=2), axis=0)
