@@ -98,7 +98,7 @@ class MismatchParameters:
     """The part of that distance in each pair which does not count."""
     step_error: float = 0.09
     """Sum of the standard errors of the steps, at 30 fps."""
-    change_levels: float = 200.0
+    change_levels: float = 280.0
     """`Motion.edge_change` that lasts for `EDGE_LAG_S`. It counts by its square."""
     noise_levels: float = 6.0
     """The part of that change which noise, blur and resampling cause in a static scene."""
@@ -113,7 +113,7 @@ class CoverageParameters:
 
     border: MismatchParameters = MismatchParameters()
     """For a filled border. Counting only neighbours that are sure to fit would leave more shake than a crop does."""
-    strip: MismatchParameters = MismatchParameters(parallax=0.1, track_noise=0.001, change_levels=26.0)
+    strip: MismatchParameters = MismatchParameters(parallax=0.05, track_noise=0.001, change_levels=18.0)
     """For a strip, which is planned from neighbours with a mismatch of up to 1. A ghost there is worse than sway."""
     mismatch_levels: tuple[float, float, float] = (0.28, 0.5, 1.0)
     """Largest mismatch of a filled border's neighbour in a bad, a typical and a good case."""
