@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from typing import cast
 
 from stabilize.core import Float32, StablePath, WarpField
-from stabilize.geometry.fill_reach import FillReach, fill_reach, strip_reach
+from stabilize.geometry.fill_reach import FillReach, fill_reach
 from stabilize.rendering.fill.borders import Surround, pad_black, pad_blur, pad_for_field, pad_mirror
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
@@ -102,13 +102,6 @@ def filling_composer(*, stretches: bool) -> Composer:
         return fill_from_neighbours(window, slot, path, out, warp, stretches=stretches)
 
     return Composer(fill, neighbours=fill_reach)
-
-
-def borrowing_composer() -> Composer:
-    """Return the composer of a crop that borrows strips from neighbours."""
-    from stabilize.rendering.strips.borrowing import borrow_strips  # imported late: calm clips borrow nothing
-
-    return Composer(borrow_strips, neighbours=strip_reach)
 
 
 def _padding_composer(surround: Surround) -> Composer:

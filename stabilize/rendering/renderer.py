@@ -14,7 +14,7 @@ from stabilize.geometry.parameters import SkipParameters
 from stabilize.notes import rendering as rendering_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
-from stabilize.rendering.compose import COMPOSERS, Composer, borrowing_composer, filling_composer
+from stabilize.rendering.compose import COMPOSERS, Composer, filling_composer
 from stabilize.rendering.fill.invented import InventedArea
 from stabilize.rendering.fill.mask import OWN, with_masks
 from stabilize.rendering.frames.matching import FrameMatcher, SourceFrame
@@ -185,8 +185,10 @@ class FrameRenderer:
         if self._config.has_new_pictures:
             before, after = frames_needed(before), frames_needed(after)
         first, beyond = part.start - before, part.stop + after
+        # A saved path may be longer than the part of the video that is used, and nothing else may be shown.
         around = Span(
-            int(pts[first]) if first > 0 else span.start, int(pts[beyond]) + 1 if beyond < len(pts) else span.stop
+            _clamped(int(pts[first]), span) if first > 0 else span.start,
+            _clamped(int(pts[beyond]) + 1, span) if beyond < len(pts) else span.stop,
         )
         if part.start == part.stop:
             return Span(0, 0), around
@@ -241,6 +243,12 @@ class FrameRenderer:
         return with_hold_mosaics(composer, self.path, self._read_again)
 
 
+def _clamped(pts: int, span: Span) -> int:
+    """Return the nearest timestamp from a span's start to its stop."""
+    pts = pts if span.start is None else max(pts, span.start)
+    return pts if span.stop is None else min(pts, span.stop)
+
+
 def _rate_warnings(output: MediaInfo, path: StablePath, config: RenderConfig) -> tuple[Note, ...]:
     """Warn if the frames of a hyperlapse were chosen for another frame rate than that of the output."""
     steps, length_s = len(path.timeline) - 1, path.timeline.time_at(len(path.timeline) - 1)
@@ -289,7 +297,11 @@ def _schedule(input_span: Span, output: MediaInfo, path: StablePath, config: Ren
 
 def _eye_composer(path: StablePath, config: RenderConfig, *, borrows: bool) -> Composer:
     """Return the composer of one view. Optional steps are imported on demand, to keep the start of a run short."""
-    composer = borrowing_composer() if borrows else COMPOSERS[path.border]
+    composer = COMPOSERS[path.border]
+    if borrows:
+        from stabilize.rendering.strips.borrowing import borrowing_composer
+
+        composer = borrowing_composer()
     # A network replaces the whole border, and that of an expanded canvas is too wide to stretch anything over it.
     if path.border == "fill" and (config.no_stretch or config.fill_net or max(path.margin) > 0):
         composer = filling_composer(stretches=False)

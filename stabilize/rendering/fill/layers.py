@@ -25,6 +25,7 @@ EDGE_PX = 1.0  # the ignored margin of a frame whose pixels are not at hand to l
 CLEAN_EDGE_PX = -0.5  # A frame without a rim is used up to the outer edges of its outermost pixels.
 RIM_LINES = 4  # the widest rim that is found, or one node if that is more; the analysis sees a wider one as a change
 RIM_STEP = 0.06  # relative step in mean luma from one line to the next that ends a rim, beyond the scene's own steps
+RIM_SAMPLES, RIM_FRACTION = 128, 0.8  # places along a side, and the fraction of them that must have such a step
 ALIGNMENT_CELLS = 80  # along the long side of the grid on which frames are compared
 RESIDUAL_LEVELS = 8.0  # the residual after alignment, in 8-bit levels, that halves the weight of the flow there
 BLOCK_NODES = 2  # side of a block, as in kernels.h: similarity is smooth, so each block has one estimate
@@ -90,10 +91,15 @@ def rim_lines(source: SourceFrame) -> tuple[int, ...]:
     lines = min(max(RIM_LINES, max(luma.shape) // NODES_LONG_SIDE), (min(luma.shape) - 1) // 2)
     counts = []
     for side in (luma.T, luma.T[::-1], luma, luma[::-1]):
-        sums = side[: 2 * lines + 1, :: max(lines // 2, 1)].sum(axis=1, dtype=float)
-        outer, inner = np.split(np.abs(np.diff(sums)), 2)
-        tolerance = RIM_STEP * sums[lines] + 2 * inner.max(initial=0)
-        counts.append(int(np.flatnonzero(outer > tolerance).max(initial=-1)) + 1)
+        samples = side[: 2 * lines + 1, :: max(side.shape[1] // RIM_SAMPLES, 1)].astype(np.float32)
+        steps = np.diff(samples, axis=0)
+        outer, inner = np.split(steps.mean(axis=1), 2)
+        is_rim = np.abs(outer) > RIM_STEP * samples[lines].mean() + 2 * np.abs(inner).max(initial=0)
+        if is_rim.any():  # An edge in the scene seldom runs along the whole side, whereas a rim shows wherever it can.
+            contrast = np.abs(samples[1 : lines + 1] - np.median(samples[:lines], axis=1, keepdims=True))
+            has_step = steps[:lines] * np.sign(outer)[:, None] > RIM_STEP / 2 * samples[lines]
+            is_rim &= (contrast * has_step).sum(axis=1) > RIM_FRACTION * contrast.sum(axis=1)
+        counts.append(int(np.flatnonzero(is_rim).max(initial=-1)) + 1)
     return tuple(counts)
 
 

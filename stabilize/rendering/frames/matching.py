@@ -57,7 +57,7 @@ class SourceFrame:
     @cached_property
     def overview(self) -> Float32:
         """The luma (rows, cols) in 8-bit levels, downscaled by an integer factor and cached."""
-        plane, factor = self.frame.planes[0], max(1, max(self.frame.size) // OVERVIEW_PX)
+        plane, factor = self.frame.planes[0], max(1, min(max(self.frame.size) // OVERVIEW_PX, *self.frame.size))
         rows, cols = plane.shape[0] // factor, plane.shape[1] // factor  # whole blocks are averaged much faster
         small = downscale_plane(plane[: rows * factor, : cols * factor], (cols, rows))
         return np.asarray(small * np.float32(255 / self.frame.layout.max_value), np.float32)

@@ -14,18 +14,20 @@ from stabilize.core import Float, Float32
 from stabilize.geometry import banded
 from stabilize.rendering.fill.layers import Placement, ramp, sample_overview
 from stabilize.rendering.fill.lighting import chroma_at_nodes
+from stabilize.rendering.fill.stretch import CHROMA_WEIGHT
 from stabilize.rendering.strips.strip import KNOT_NODES, Strip, usable_depth_px
 
-BLURS = 3.0, 2.0, 0.8  # standard deviation in each step; a step finds a shift of up to about twice that
+BLURS = 3.0, 2.0, 1.0, 0.7  # standard deviation in each step; a step finds a shift of up to about twice that
 SHIFT_NODES_MAX = 8.0  # A neighbour that seems to be off by more shows something else.
 BAND_NODES = 6.0  # depth at which a node's weight has fallen to 1/e, since it is the seam that must fit
 OUTLIER_LEVELS = 12.0  # difference in 8-bit levels that halves a node's weight
 # Penalties on a knot's shift (x, y) and brightness, in squared levels: on their change to the next, and on their size.
-STIFFNESS = np.array([150.0, 150.0, 30.0])
+STIFFNESS = np.array([150.0, 150.0, 100.0])
 SHRINKAGE = np.array([1.0, 1.0, 0.2])
-AGREEMENT_LEVELS = 24.0, 12.0  # remaining RMS difference at which a neighbour is rejected, and fully accepted
+# The remaining RMS difference at which a neighbour is rejected, and fully accepted. A rough fit beats a stretched edge.
+AGREEMENT_LEVELS = 36.0, 16.0
 AGREEMENT_SIGMA_NODES = 3.0  # of the window along the strip for that difference
-TINT_SIGMA_NODES = 8.0  # the same for the difference in chroma, which is corrected
+TINT_SIGMA_NODES = 8.0  # of the window for the difference in chroma, which is corrected
 TINT_NOISE_LEVELS = 1.0  # Smaller differences in chroma come from the codec.
 
 
@@ -66,19 +68,26 @@ def align_in_strip(strip: Strip, neighbour: Placement) -> Alignment:
         difference = (shown + brightening - own) * valid
         if sigma is None:
             break
-        terms = cv2.GaussianBlur(cv2.merge([*slopes, valid, difference]), (0, 0), sigma)
-        knots = _step(knots, terms, valid * nearness / (1 + (terms[..., 3] / OUTLIER_LEVELS) ** 2))
+        terms = np.asarray(cv2.GaussianBlur(cv2.merge([*slopes, valid, difference]), (0, 0), sigma), np.float32)
+        knots = _step(knots, terms, valid * nearness * _inlier_weight(terms[..., 3]))
         knots[:, :2] = knots[:, :2].clip(-SHIFT_NODES_MAX, SHIFT_NODES_MAX)
         along = cv2.resize(knots.T.astype(np.float32), (cols, 3))
         moved, brightening = px + (px_per_node @ along[:2])[:, None], along[2]
 
     placement = replace(neighbour, source_px=turned(moved).transpose(1, 2, 0))
     weight = valid * nearness**2
-    error = np.sqrt(_mean_along(difference[None] ** 2, weight, AGREEMENT_SIGMA_NODES))
-    agreement = ramp(error, *AGREEMENT_LEVELS) * _mean_along(valid[None], weight, AGREEMENT_SIGMA_NODES)
-    tint = _mean_along(turned(strip.colours[1:] - chroma_at_nodes(placement)), weight * agreement, TINT_SIGMA_NODES)
+    chroma = turned(strip.colours[1:] - chroma_at_nodes(placement))
+    tint = _mean_along(chroma, weight * _inlier_weight(difference), TINT_SIGMA_NODES)
+    squares = difference**2 + CHROMA_WEIGHT**2 * np.square(chroma - tint[:, None]).sum(axis=0)
+    mean_square, is_compared = _mean_along(np.array([squares, valid]), weight, AGREEMENT_SIGMA_NODES)
+    agreement = ramp(np.sqrt(mean_square)[None], *AGREEMENT_LEVELS) * is_compared
     levels = np.vstack([brightening, tint - tint.clip(-TINT_NOISE_LEVELS, TINT_NOISE_LEVELS)])
     return Alignment(placement, turned(levels[:, None]), turned(agreement))
+
+
+def _inlier_weight(difference: Float32) -> Float32:
+    """Return a weight from 0 to 1 for each difference in 8-bit levels (Cauchy's)."""
+    return np.asarray(1 / (1 + (difference / OUTLIER_LEVELS) ** 2), np.float32)
 
 
 def _mean_along(values: Float32, weight: Float32, sigma: float) -> Float32:

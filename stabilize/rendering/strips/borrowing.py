@@ -14,6 +14,7 @@ import numpy as np
 from stabilize.core import Float32, StablePath
 from stabilize.geometry.fill_reach import strip_reach
 from stabilize.geometry.frame_rate import rate_factor
+from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.borders import overhang_px
 from stabilize.rendering.fill.contours import find_roots
 from stabilize.rendering.fill.layers import alignment_grid, locate_nodes, sample_bilinear, sample_overview
@@ -36,7 +37,13 @@ FADE_SCORE = 0.12  # lead of a neighbour over one from the other direction, belo
 GAIN_MIN = 0.02  # fraction of the strip that another neighbour must cover
 OPAQUE_WEIGHT = 0.5  # below this total weight, the neighbours fade into the stretched edge
 LEVELS_MIN = 0.5  # A smaller correction of brightness or colour would be rounded away.
+SEAM_PX = 0.25  # The mask has a coarser grid than a strip, so it calls no pixel this near to the edge the frame's own.
 PROBES = 64  # the number of missing nodes at which neighbours are compared before they are chosen
+
+
+def borrowing_composer() -> Composer:
+    """Return the composer of a crop that borrows strips from neighbours."""
+    return Composer(borrow_strips, neighbours=strip_reach)
 
 
 def borrow_strips(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
@@ -58,8 +65,8 @@ def borrow_strips(window: Window, slot: Slot, path: StablePath, out: Frame, warp
             _stretch_edge(strip, stretched, borrowed, warp)
         _copy_beyond_frame(strip, borrowed, target)
         _mark_stretched(strip, stretched, is_recorded)
-    # A linear function of the depth passes the mask's threshold exactly at the frame's edge.
-    own_weight = WEIGHT_MIN + usable_depth_px(whole) / max(out.size)
+    # A linear function of the depth passes the mask's threshold at the frame's edge.
+    own_weight = WEIGHT_MIN + (usable_depth_px(whole) - SEAM_PX) / max(out.size)
     return np.dstack([own_weight, np.maximum(is_recorded, own_weight >= WEIGHT_MIN)])
 
 
@@ -92,7 +99,7 @@ def _blend_neighbours(strip: Strip, costs: dict[Neighbour, float], out: Frame, w
     for channel, added in enumerate(levels):
         if np.abs(added).max() > LEVELS_MIN:
             add_levels(out, channel, added)
-    return np.minimum(weight / OPAQUE_WEIGHT, 1)
+    return np.asarray(np.minimum(weight / OPAQUE_WEIGHT, 1), np.float32)
 
 
 def _chosen_neighbours(

@@ -72,8 +72,8 @@ def find_strips(whole: Placement, field: WarpField, size: tuple[int, int]) -> It
         spare = (1, 2) if is_upright else (2, 1)  # nodes at each end
         start = np.subtract((left, top), spare) * px_per_node // ALIGNED_PX * ALIGNED_PX
         stop = np.ceil(np.add((left + cols - 1, top + rows - 1), spare) * px_per_node / ALIGNED_PX) * ALIGNED_PX
-        tile = Tile(*map(slice, start.clip(min=0).astype(int), np.minimum(stop, size).astype(int), strict=True), size)
-        yield _strip_in(tile, source, field, is_upright)
+        (x0, y0), (x1, y1) = np.clip([start, stop], 0, size).astype(int).tolist()
+        yield _strip_in(Tile(slice(x0, x1), slice(y0, y1), size), source, field, is_upright)
 
 
 def _strip_in(tile: Tile, source: SourceFrame, field: WarpField, is_upright: bool) -> Strip:
@@ -83,4 +83,4 @@ def _strip_in(tile: Tile, source: SourceFrame, field: WarpField, is_upright: boo
     grid[along] = KNOT_NODES * max(round(grid[along] / KNOT_NODES), 1)
     own = locate_nodes(source, WarpField(tile.at_nodes(field.source_px)), (grid[0], grid[1]))
     colours = np.array([sample_overview(source.overview, own), *chroma_at_nodes(own)])
-    return Strip(tile, own, usable_depth_px(own) / source.px_per_sample, colours, is_upright)
+    return Strip(tile, own, usable_depth_px(own) / np.float32(source.px_per_sample), colours, is_upright)

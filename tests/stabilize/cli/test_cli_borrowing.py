@@ -8,8 +8,12 @@ import pytest
 
 import stabilize
 from stabilize.cli.boundary import run
+from stabilize.rendering.renderer import FrameRenderer
+from stabilize.settings import RenderConfig
 from stabilize.storage.motion_file import load_motion, save_motion
 from stabilize.storage.path_file import load_path
+from stabilize.video.probe import probe
+from stabilize.video.span import Span
 from tests.released.saved import SAVED
 from tests.stabilize.jolted_clip import (
     FRAMES,
@@ -108,6 +112,16 @@ def test_no_strip_comes_from_outside_the_time_range(saved, record, tmp_path):
     planes = planes_of(tmp_path / "out.mkv")
     assert report["most_borrowed"] > 0 and len(planes) == last + 1 - first
     assert (planes[:, 1:] == NEUTRAL).all()
+
+
+def test_a_segment_of_a_trimmed_video_borrows_only_within_its_time_range(tmp_path):
+    first, last = JOLTS
+    video = write_jolted(tmp_path / "in.mkv", tinted=[*range(first), *range(last + 1, FRAMES)])
+    path, whole = stabilize.solve(stabilize.analyse(video), max_crop=0.02), probe(video)
+    trimmed = replace(whole, span=Span(*path.timeline.pts[[first, last + 1]].tolist()))
+    frames = list(FrameRenderer(trimmed, path, RenderConfig()).frames(slice(first - 2, first + 3)))
+    assert len(frames) == 3
+    assert all((frame.planes[1] == NEUTRAL).all() for frame in frames)
 
 
 def test_an_uncropped_render_shows_black_instead_of_strips(video, path, record, tmp_path):

@@ -4,10 +4,11 @@ import numpy as np
 import pytest
 
 from stabilize.core import WarpField, field_nodes
-from stabilize.rendering.compose import COMPOSERS, borrowing_composer, with_fields
+from stabilize.rendering.compose import COMPOSERS, with_fields
 from stabilize.rendering.fill.mask import NEIGHBOURS, OWN, SYNTHETIC, with_masks
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.renderer import output_frames
+from stabilize.rendering.strips.borrowing import borrowing_composer
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
 from stabilize.video.pixel_formats import LAYOUTS
