@@ -1,11 +1,12 @@
 """A path of similarities: a crop pose per frame, and the camera's wobble around it."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import get_args
 
 import numpy as np
 
-from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, FrameGeometry, Timeline, WarpField
+from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, Float32, FrameGeometry, Timeline, WarpField
 from stabilize.core.capture_time import CaptureTimeParameters
 from stabilize.core.checks import check_array
 from stabilize.geometry.crop import (
@@ -20,7 +21,7 @@ from stabilize.geometry.crop import (
 )
 from stabilize.geometry.grid import sample
 from stabilize.geometry.lens_correction import LensCorrection
-from stabilize.geometry.similarity import Complex, compose, inverse, to_complex, to_real
+from stabilize.geometry.similarity import Complex, compose, inverse, poses_from_frame, to_complex, to_real
 from stabilize.geometry.smoothing import running_sum
 from stabilize.geometry.warp import finite_points, nodes_for, output_nodes, warp_field
 from stabilize.path.coverage import Coverage
@@ -232,13 +233,27 @@ class SimilarityPath:
             spool.release(self.camera.wobble)
         return field
 
+    def points_in_frames(self, sources: Sequence[int], time_s: float, fractions: Float32) -> Float:
+        """Return where points (k, 2) of the output at a time lie (m, k, 2) in m frames of its shot, in pixels.
+
+        The points are fractions of the output's width and height. For a few of them, this is much faster than `field`.
+        """
+        first = min(sources)
+        turn, shift = poses_from_frame(to_complex(self.camera.step[first : max(sources)]), 0)[
+            np.subtract(sources, first)
+        ].T
+        first_turn, first_shift = self._pose(first, time_s)
+        poses = to_real(np.column_stack([turn * first_turn, turn * first_shift + shift]))
+        extent = edge_middles(self.geometry, self.margin).max(axis=0)
+        return self.geometry.to_px(self._filmed(list(sources), place((2 * fractions - 1) * extent, poses)))
+
     def source_points(self, frames: slice, points: Float) -> Float:
         """Where points (k, 2) of some output frames come from (m, k, 2) in their own source frames; units."""
         source = self._filmed(frames, place(points, self.crop_pose[frames]))
         spool.release(self.camera.wobble)
         return source
 
-    def _filmed(self, frames: slice, rectified: Float) -> Float:
+    def _filmed(self, frames: slice | list[int], rectified: Float) -> Float:
         """Where points (m, k, 2) of rectified frames are in the real ones."""
         points = rectified + sample(self.camera.wobble[frames], rectified, self.geometry.half_extent)
         return points if self.correction is None else finite_points(self.correction.to_frame(points))

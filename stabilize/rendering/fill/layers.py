@@ -89,18 +89,20 @@ def rim_lines(source: SourceFrame) -> tuple[int, ...]:
     """Return how many lines at the left, right, top and bottom of a frame are dark or mixed with a border."""
     luma = source.frame.planes[0]
     lines = min(max(RIM_LINES, max(luma.shape) // NODES_LONG_SIDE), (min(luma.shape) - 1) // 2)
-    counts = []
-    for side in (luma.T, luma.T[::-1], luma, luma[::-1]):
-        samples = side[: 2 * lines + 1, :: max(side.shape[1] // RIM_SAMPLES, 1)].astype(np.float32)
-        steps = np.diff(samples, axis=0)
-        outer, inner = np.split(steps.mean(axis=1), 2)
-        is_rim = np.abs(outer) > RIM_STEP * samples[lines].mean() + 2 * np.abs(inner).max(initial=0)
-        if is_rim.any():  # An edge in the scene seldom runs along the whole side, whereas a rim shows wherever it can.
-            contrast = np.abs(samples[1 : lines + 1] - np.median(samples[:lines], axis=1, keepdims=True))
-            has_step = steps[:lines] * np.sign(outer)[:, None] > RIM_STEP / 2 * samples[lines]
-            is_rim &= (contrast * has_step).sum(axis=1) > RIM_FRACTION * contrast.sum(axis=1)
-        counts.append(int(np.flatnonzero(is_rim).max(initial=-1)) + 1)
-    return tuple(counts)
+    if not lines:
+        return 0, 0, 0, 0
+    sides = luma.T, luma.T[::-1], luma, luma[::-1]
+    places = np.arange(RIM_SAMPLES)
+    samples = np.array([side[: 2 * lines + 1, places * side.shape[1] // RIM_SAMPLES] for side in sides], np.float32)
+    steps = samples[:, 1:] - samples[:, :-1]  # (side, line, place)
+    mean_steps, level = steps.mean(axis=2), samples[:, [lines]]
+    outer, largest_inner = mean_steps[:, :lines], np.abs(mean_steps[:, lines:]).max(axis=1, keepdims=True)
+    is_rim = np.abs(outer) > RIM_STEP * level.mean(axis=2) + 2 * largest_inner
+    if is_rim.any():  # An edge in the scene seldom runs along the whole side, whereas a rim shows wherever it can.
+        contrast = np.abs(samples[:, 1 : lines + 1] - np.median(samples[:, :lines], axis=2, keepdims=True))
+        has_step = steps[:, :lines] * np.sign(outer)[..., None] > RIM_STEP / 2 * level
+        is_rim &= (contrast * has_step).sum(axis=2) > RIM_FRACTION * contrast.sum(axis=2)
+    return tuple((is_rim * np.arange(1, lines + 1)).max(axis=1).tolist())
 
 
 def locate_nodes(

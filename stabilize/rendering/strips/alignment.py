@@ -17,7 +17,7 @@ from stabilize.rendering.fill.lighting import chroma_at_nodes
 from stabilize.rendering.fill.stretch import CHROMA_WEIGHT
 from stabilize.rendering.strips.strip import KNOT_NODES, Strip, usable_depth_px
 
-BLURS = 3.0, 2.0, 1.0, 0.7  # standard deviation in each step; a step finds a shift of up to about twice that
+POOLS = 4, 2, 2, 1  # side of the blocks of nodes in each step, which finds a shift of up to about 1.5 times that
 SHIFT_NODES_MAX = 8.0  # A neighbour that seems to be off by more shows something else.
 BAND_NODES = 6.0  # depth at which a node's weight has fallen to 1/e, since it is the seam that must fit
 OUTLIER_LEVELS = 12.0  # difference in 8-bit levels that halves a node's weight
@@ -63,13 +63,14 @@ def align_in_strip(strip: Strip, neighbour: Placement) -> Alignment:
 
     knots = np.zeros((cols // KNOT_NODES, 3))
     moved, brightening = px, np.zeros(cols, np.float32)
-    for sigma in (*BLURS, None):
+    for pool in (*POOLS, None):
         shown = sample_overview(source.overview, replace(neighbour, source_px=moved.transpose(1, 2, 0)))
         difference = (shown + brightening - own) * valid
-        if sigma is None:
+        if pool is None:
             break
-        terms = np.asarray(cv2.GaussianBlur(cv2.merge([*slopes, valid, difference]), (0, 0), sigma), np.float32)
-        knots = _step(knots, terms, valid * nearness * _inlier_weight(terms[..., 3]))
+        terms = _pooled(np.asarray(cv2.merge([*slopes, valid, difference]), np.float32), pool)
+        node_weight = _pooled(valid * nearness, pool) * pool**2
+        knots = _step(knots, terms, node_weight * _inlier_weight(terms[..., 3]))
         knots[:, :2] = knots[:, :2].clip(-SHIFT_NODES_MAX, SHIFT_NODES_MAX)
         along = cv2.resize(knots.T.astype(np.float32), (cols, 3))
         moved, brightening = px + (px_per_node @ along[:2])[:, None], along[2]
@@ -83,6 +84,13 @@ def align_in_strip(strip: Strip, neighbour: Placement) -> Alignment:
     agreement = ramp(np.sqrt(mean_square)[None], *AGREEMENT_LEVELS) * is_compared
     levels = np.vstack([brightening, tint - tint.clip(-TINT_NOISE_LEVELS, TINT_NOISE_LEVELS)])
     return Alignment(placement, turned(levels[:, None]), turned(agreement))
+
+
+def _pooled(values: Float32, side: int) -> Float32:
+    """Return the blurred means of values (across, along, c) in square blocks. The last row completes them."""
+    padded = cv2.copyMakeBorder(values, 0, -len(values) % side, 0, 0, cv2.BORDER_REPLICATE)
+    means = cv2.resize(padded, (padded.shape[1] // side, len(padded) // side), interpolation=cv2.INTER_AREA)
+    return np.asarray(cv2.GaussianBlur(means, (3, 3), 0), np.float32)
 
 
 def _inlier_weight(difference: Float32) -> Float32:

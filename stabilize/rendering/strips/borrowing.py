@@ -5,19 +5,21 @@ continues is drawn out of the frame's own edge. Nothing is inpainted, and no pix
 its rim (`rim_lines`).
 """
 
-from collections.abc import Iterator
-from dataclasses import replace
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Protocol, cast
 
 import cv2
 import numpy as np
 
-from stabilize.core import Float32, StablePath
+from stabilize.core import Float, Float32, StablePath
 from stabilize.geometry.fill_reach import strip_reach
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.borders import overhang_px
 from stabilize.rendering.fill.contours import find_roots
-from stabilize.rendering.fill.layers import alignment_grid, locate_nodes, sample_bilinear, sample_overview
+from stabilize.rendering.fill.layers import alignment_grid, locate_nodes, sample_overview
 from stabilize.rendering.fill.lighting import add_levels
 from stabilize.rendering.fill.mask import WEIGHT_MIN
 from stabilize.rendering.fill.selection import Neighbour, find_candidates
@@ -38,7 +40,26 @@ GAIN_MIN = 0.02  # fraction of the strip that another neighbour must cover
 OPAQUE_WEIGHT = 0.5  # below this total weight, the neighbours fade into the stretched edge
 LEVELS_MIN = 0.5  # A smaller correction of brightness or colour would be rounded away.
 SEAM_PX = 0.25  # The mask has a coarser grid than a strip, so it calls no pixel this near to the edge the frame's own.
-PROBES = 64  # the number of missing nodes at which neighbours are compared before they are chosen
+# Neighbours are chosen at these fractions of the list of missing nodes. Even steps could meet only one column.
+PROBES = np.arange(64) * (np.sqrt(5) - 1) / 2 % 1
+
+
+class BorrowingPath(Protocol):
+    """What a path that `borrows` has beyond a `StablePath`."""
+
+    def points_in_frames(self, sources: Sequence[int], time_s: float, fractions: Float32) -> Float:
+        """See `SimilarityPath.points_in_frames`."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Candidates:
+    """The m neighbours of an output frame."""
+
+    neighbours: list[Neighbour]
+    costs: Float
+    """(m,) the `_cost` of each."""
+    locate: Callable[[Float32], Float]
+    """Maps points (k, 2) of `_in_output` to the pixels (m, k, 2) of all of them."""
 
 
 def borrowing_composer() -> Composer:
@@ -55,12 +76,16 @@ def borrow_strips(window: Window, slot: Slot, path: StablePath, out: Frame, warp
         return None
     whole = locate_nodes(centre, field, alignment_grid(out.size))
     neighbours = find_candidates(window, slot, path, whole, strip_reach)
-    costs = {one: _cost(one.source.index - centre.index, path.timeline.interval_s) for one in neighbours}
+    candidates = _Candidates(
+        neighbours,
+        np.array([_cost(one.source.index - centre.index, path.timeline.interval_s) for one in neighbours]),
+        partial(cast(BorrowingPath, path).points_in_frames, [one.source.index for one in neighbours], slot.time_s),
+    )
     is_recorded = np.ones_like(whole.seen)
     for strip in find_strips(whole, field, out.size):
         target = out.region(strip.tile.y, strip.tile.x)
         borrowed = replace(target, planes=tuple(plane.copy() for plane in target.planes), buffer=None)
-        opacity = _blend_neighbours(strip, costs, borrowed, warp)
+        opacity = _blend_neighbours(strip, candidates, borrowed, warp)
         if (stretched := (1 - opacity) * (strip.depth < 1)).max() > OPACITY_MIN:
             _stretch_edge(strip, stretched, borrowed, warp)
         _copy_beyond_frame(strip, borrowed, target)
@@ -80,10 +105,10 @@ def _cost(offset: int, interval_s: float) -> float:
     return DISTANCE_COST * (abs(offset) + entering) / rate_factor(interval_s)
 
 
-def _blend_neighbours(strip: Strip, costs: dict[Neighbour, float], out: Frame, warp: Warp) -> Float32:
+def _blend_neighbours(strip: Strip, candidates: _Candidates, out: Frame, warp: Warp) -> Float32:
     """Blend neighbours into a strip's tile, each behind the earlier ones. Return their opacity (rows, cols)."""
     weight, levels = np.zeros_like(strip.depth), np.zeros((len(strip.colours), *strip.depth.shape), np.float32)
-    for candidate, fraction in _chosen_neighbours(strip, costs, weight):
+    for candidate, fraction in _chosen_neighbours(strip, candidates, weight):
         aligned = align_in_strip(strip, strip.place(candidate.source, candidate.field, candidate.mask))
         placement = aligned.placement
         # It fades out within one sample, across its edge, but before any rim.
@@ -102,51 +127,33 @@ def _blend_neighbours(strip: Strip, costs: dict[Neighbour, float], out: Frame, w
     return np.asarray(np.minimum(weight / OPAQUE_WEIGHT, 1), np.float32)
 
 
-def _chosen_neighbours(
-    strip: Strip, costs: dict[Neighbour, float], weight: Float32
-) -> Iterator[tuple[Neighbour, float]]:
+def _chosen_neighbours(strip: Strip, candidates: _Candidates, weight: Float32) -> Iterator[tuple[Neighbour, float]]:
     """Yield neighbours, each with the fraction of the missing weight that it may take.
 
     The caller adds each to the `weight` (rows, cols) before the next. The first one is cross-faded with a close rival
     from the other direction in time, because a sudden change from an earlier frame to a later one would flicker.
     """
-    is_beyond, remaining = strip.depth < 0, dict(costs)
-    least_nodes = max(GAIN_MIN * np.count_nonzero(is_beyond), 1)
-    for layer in range(LAYERS_MAX):
+    neighbours, is_beyond = candidates.neighbours, strip.depth < 0
+    is_later = np.array([one.source.index > strip.own.source.index for one in neighbours])
+    least_nodes, costs = max(GAIN_MIN * np.count_nonzero(is_beyond), 1), candidates.costs.copy()
+    for layer in range(LAYERS_MAX if neighbours else 0):
         missing = np.argwhere(is_beyond & (weight < OPAQUE_WEIGHT))
         if len(missing) < least_nodes:
             return
-        probes = _in_output(strip, missing[np.linspace(0, len(missing) - 1, PROBES).astype(int)])
-        scores = _scores(remaining, probes, least_nodes / len(missing), 0 if layer else FADE_SCORE)
-        if not scores:
+        probes = _in_output(strip, missing[(PROBES * len(missing)).astype(int)])
+        covered = inside_image(candidates.locate(probes).astype(np.float32), strip.own.source.frame.size, 0).mean(
+            axis=1
+        )
+        scores = np.where(covered * len(missing) >= least_nodes, covered - costs, -np.inf)
+        best = int(scores.argmax())
+        if scores[best] == -np.inf:
             return
-        best, *others = sorted(scores, key=scores.__getitem__, reverse=True)
-        index = strip.own.source.index
-        rival = next((one for one in others if (one.source.index > index) != (best.source.index > index)), None)
-        lead = 1.0 if layer or rival is None else (scores[best] - scores[rival]) / FADE_SCORE
-        del remaining[best]
-        yield best, min((1 + lead) / 2, 1)
-        if rival is not None and lead < 1:
-            del remaining[rival]
-            yield rival, 1
-
-
-def _scores(costs: dict[Neighbour, float], probes: Float32, least: float, margin: float) -> dict[Neighbour, float]:
-    """Return the fraction of some points (k, 2) of `_in_output` that neighbours cover, less their cost.
-
-    Those are left out that cover less than `least`, or cannot come within `margin` of the best.
-    """
-    scores: dict[Neighbour, float] = {}
-    for one in sorted(costs, key=costs.__getitem__):
-        if 1 - costs[one] + margin <= max(scores.values(), default=-np.inf):
-            break  # the others would lose even if they covered everything, so they need not be placed
-        source_px = one.field.source_px
-        at_nodes = probes * np.subtract(source_px.shape[1::-1], 1, dtype=np.float32)
-        x, y = (sample_bilinear(source_px[..., axis], *at_nodes.T[:, None]) for axis in (0, 1))
-        covered = inside_image(np.dstack([x, y]), one.source.frame.size, 0).mean()
-        if covered >= least:
-            scores[one] = covered - costs[one]
-    return scores
+        rival_scores = np.where(is_later != is_later[best], scores, -np.inf)
+        lead = 1 if layer else min(float(scores[best] - rival_scores.max()) / FADE_SCORE, 1)
+        chosen = {best: 1.0} if lead == 1 else {best: (1 + lead) / 2, int(rival_scores.argmax()): 1.0}
+        for position, fraction in chosen.items():
+            costs[position] = np.inf
+            yield neighbours[position], fraction
 
 
 def _in_output(strip: Strip, nodes: np.ndarray) -> Float32:

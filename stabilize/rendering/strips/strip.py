@@ -42,9 +42,9 @@ def usable_bounds_px(source: SourceFrame, clearance_px: float = 1.0) -> Float32:
 
     They leave out a dark rim, which would be a line across the output, and a clearance for interpolation beside it.
     """
-    rim = np.array(source.cached(rim_lines), np.float32).reshape(2, 2).T
-    rim += clearance_px * (rim > 0)
-    return np.array([rim[0] - 0.5, np.subtract(source.frame.size, 0.5) - rim[1]], np.float32)
+    left, right, top, bottom = (lines + clearance_px * (lines > 0) for lines in source.cached(rim_lines))
+    width, height = source.frame.size
+    return np.array([[left - 0.5, top - 0.5], [width - right - 0.5, height - bottom - 0.5]], np.float32)
 
 
 def usable_depth_px(at: Placement, clearance_px: float = 1.0) -> Float32:

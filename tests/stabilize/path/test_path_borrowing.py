@@ -10,7 +10,7 @@ from stabilize.path.coverage import RAYS
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.path.measure import shake
 from stabilize.settings import PathConfig
-from tests.stabilize.path.shaking_camera import camera_of, field_of_frame, over_pixels
+from tests.stabilize.path.shaking_camera import camera_of, field_of_frame, over_pixels, shaky_steps
 
 FRAMES, SIZE = 120, np.array([640, 360])
 BOTTOM = slice(RAYS // 2, 3 * RAYS // 4)
@@ -68,3 +68,12 @@ def test_calm_or_unmeasured_footage_gets_exactly_the_plain_crop(camera):
     path, plain = solve_path(camera, PathConfig()), solve_path(camera, PathConfig(max_borrow=0))
     assert not path.borrows
     np.testing.assert_array_equal(path.crop_pose, plain.crop_pose)
+
+
+@pytest.mark.parametrize("aspect", [None, "1:1"])
+@pytest.mark.parametrize("time_s", [1.0, 1.02])
+def test_a_few_points_lie_in_other_frames_where_their_fields_say(aspect, time_s):
+    path, sources = solve_path(camera_of(shaky_steps(50), 0.004), PathConfig(aspect=aspect)), [31, 5, 29, 40]
+    corners = path.points_in_frames(sources, time_s, np.array([[0, 0], [1, 0], [1, 1]], np.float32))
+    expected = [path.field(source, time_s).source_px[[0, 0, -1], [0, -1, -1]] for source in sources]
+    np.testing.assert_allclose(corners, expected, atol=1e-3)

@@ -85,6 +85,10 @@ class ShiftPath:
         offset = np.array(self.place(time_s)) - self.camera[source] - self.margin
         return WarpField((np.stack([x, y], axis=-1) + offset).astype(np.float32))
 
+    def points_in_frames(self, sources, time_s: float, fractions: np.ndarray) -> np.ndarray:
+        output_px = fractions * (np.array([WIDTH, HEIGHT]) + 2 * np.array(self.margin)) - 0.5 - self.margin
+        return output_px + self.place(time_s) - self.camera[sources, None]
+
 
 def shaky(frames: int = 6, shots: tuple[slice, ...] = (), seed: int = 0) -> ShiftPath:
     rng = np.random.default_rng(seed)
