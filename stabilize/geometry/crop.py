@@ -124,6 +124,19 @@ def relax_edges(wobble: Float16, yield_units: float = YIELD_UNITS) -> Float16:
     return wobble
 
 
+def restore_edges(relaxed: Float16, wobble: Float16, spare: Float) -> None:
+    """Give meshes (n, rows, cols, 2) back what `relax_edges` took from `wobble`, in place.
+
+    `spare` (n, 4) is the room for that at each of the `SIDES`.
+    """
+    taken, fraction = wobble - relax_edges(wobble.copy()), (spare / YIELD_UNITS).clip(0, 1)
+    for axis, normal in enumerate((taken[..., 0], taken[..., 1].swapaxes(1, 2))):
+        middle = normal.shape[2] // 2
+        normal[..., middle:] *= fraction[:, axis, None, None]
+        normal[..., :middle] *= fraction[:, axis + 2, None, None]
+    relaxed += taken
+
+
 def margins(camera: CameraPath, pose: Float, part: slice, window: Margin = (0, 0)) -> tuple[Float, Float]:
     """Measure the room that the wobble needs around the crop window, and check the exact constraint.
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from stabilize.core import CameraPath, Float, FrameGeometry
+from stabilize.core import CameraPath, Float, Float16, FrameGeometry
 from stabilize.geometry.capture_time import capture_intervals
 from stabilize.geometry.similarity import Complex, complex_points, to_complex, to_real
 from stabilize.geometry.smoothing import in_frames, mirrored_mean
@@ -57,6 +57,8 @@ class SolverInput:
     """What neighbouring frames can fill, if the invented area is limited."""
     strips: Callable[[slice], Float] | None = None
     """Computes the `strip_depths` of some frames of a shot, if the crop may borrow."""
+    whole_wobble: Float16 | None = None
+    """The camera's wobble, if that of `camera` is relaxed at the frame's edges."""
     chosen_frame: int | None = None
     """Index of the frame to which its shot is registered, with the setting `lock_at_s`."""
 

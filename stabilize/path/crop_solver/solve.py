@@ -10,7 +10,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Float16, Timeline
 from stabilize.errors import SolveError
-from stabilize.geometry.crop import IDENTITY, relax_edge_wobble
+from stabilize.geometry.crop import IDENTITY, relax_edge_wobble, restore_edges
 from stabilize.geometry.similarity import to_complex
 from stabilize.geometry.turn import turn_frames
 from stabilize.notes import path as path_notes
@@ -60,7 +60,11 @@ def solve_path(
     chosen = None if config.lock_at_s is None else _chosen_among(camera.timeline, rendered, config.lock_at_s)
     camera = camera if chosen is None else with_frame_unbent(camera, chosen)
     data = replace(solver_input(camera, config, parameters=parameters), error=error, chosen_frame=chosen)
-    camera = _with_croppable_wobble(camera, config, parameters)
+    if config.output_border == "crop":
+        if config.model == "mesh" and not config.tripod:
+            # Leave a little wobble at the frame's edges instead of cropping more. A locked view would reveal it.
+            data, camera = replace(data, whole_wobble=camera.wobble), relax_edge_wobble(camera)
+        camera = within_crop_limit(camera, config, parameters.objective.medium_sigma_s)
     data = replace(data, camera=replace(data.camera, wobble=camera.wobble))
     path = solve_shots(data, camera, progress, rendered)
     is_default_time = config.auto_smoothness and (path.crop_pose != IDENTITY).any()
@@ -128,20 +132,15 @@ def _solve_within_coverage(data: SolverInput, camera: CameraPath, shot: slice) -
 
 def _turned_into_room(data: SolverInput, turned: CameraPath, shot: slice, solved: ShotPath) -> Float:
     """Add a shot's turns to the camera path in place, and return crop poses (n, 4) whose final warp keeps the limit."""
+    if data.whole_wobble is not None and (solved.limit > data.room.frame).any():
+        # Beside a strip, the frame's edge is in view, and its wobble can be corrected without any crop.
+        spare = solved.limit - np.maximum(data.room.reached(data.camera, solved.pose, shot), data.room.frame)
+        for chunk in spool.chunks(len(spare), turned.wobble, data.whole_wobble):
+            restore_edges(turned.wobble[shot][chunk], data.whole_wobble[shot][chunk], spare[chunk])
     if turned.lens is not None:
         turn_frames(turned, shot, to_complex(solved.pose)[:, 1])
     uniform = data.config.zoom == "static" or data.config.tripod
     return shrink_into_room(replace(turned, lens=None), shot, solved.pose, solved.limit, data.room, uniform=uniform)
-
-
-def _with_croppable_wobble(camera: CameraPath, config: PathConfig, parameters: PathParameters) -> CameraPath:
-    """Return the camera path with the wobble for which the crop should make room."""
-    if config.output_border != "crop":
-        return camera
-    if config.model == "mesh" and not config.tripod:
-        # Leave a little wobble at the frame's edges instead of cropping more. A locked view would reveal it.
-        camera = relax_edge_wobble(camera)
-    return within_crop_limit(camera, config, parameters.objective.medium_sigma_s)
 
 
 def _needs_solving(data: SolverInput, shot: slice) -> bool:

@@ -77,3 +77,12 @@ def test_a_few_points_lie_in_other_frames_where_their_fields_say(aspect, time_s)
     corners = path.points_in_frames(sources, time_s, np.array([[0, 0], [1, 0], [1, 1]], np.float32))
     expected = [path.field(source, time_s).source_px[[0, 0, -1], [0, -1, -1]] for source in sources]
     np.testing.assert_allclose(corners, expected, atol=1e-3)
+
+
+def test_the_wobble_of_an_edge_is_corrected_in_full_where_a_strip_has_room_for_it():
+    camera = swaying(0.15, BOTTOM)
+    wobble = np.zeros_like(camera.wobble)
+    wobble[::2, 0, :, 1], wobble[::2, -1, :, 1] = -0.002, 0.002  # outwards at the top and at the bottom
+    solved = solve_path(replace(camera, wobble=wobble), PathConfig()).camera.wobble
+    assert (solved[::2, 0, :, 1] == wobble[0, 0, 0, 1]).mean() > 0.5
+    assert not solved[:, -1].any()
