@@ -132,7 +132,7 @@ def test_masks_are_a_video_with_the_times_and_the_rotation_of_the_output_alone(t
 
 @pytest.mark.parametrize(
     "border, name, reason",
-    [("crop", "mask.mkv", "full_frame=True"), ("fill", "mask.webm", ".mkv or .mp4")],
+    [("crop", "mask.webm", ".mkv or .mp4"), ("fill", "mask.webm", ".mkv or .mp4")],
 )
 def test_masks_that_cannot_be_are_refused(border: Border, name: str, reason: str, tmp_path: Path) -> None:
     info = probe(clipmaker.write(tmp_path / "clip.mp4", frames=2))
