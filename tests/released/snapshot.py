@@ -119,7 +119,7 @@ def json_keys() -> Names:
         "solve": ["motion.npz", "-o", "path.npz"],
         "render": ["clip.mp4", "--motion", "motion.npz", "-o", "out.mp4", "--overwrite"],
         "render --inverse": ["out.mp4", "--path", "path.npz", "-o", "shaky.mp4"],
-        "handover": ["clip.mp4", "--path", "path.npz", "-o", "path.csv"],
+        "handover": ["clip.mp4", "--motion", "motion.npz", "-o", "path.csv"],
         "live": ["clip.mp4", "-o", "live.mp4"],
         "batch": ["clip.mp4", "-o", "batch"],
         "info": ["clip.mp4"],

@@ -54,7 +54,8 @@ def test_a_preview_has_the_framing_of_the_whole_run(case, tmp_path, monkeypatch,
     if "long" in case:
         monkeypatch.setattr(preview_plan, "WHOLE_S_MAX", 1.0)
         monkeypatch.setattr(preview, "CONTEXT_S", 0.1 if "cached" in case else 1.2)
-    offsets_px = np.random.default_rng(0).uniform(-1, 1, (60, 2)) * np.where(np.arange(60) < 30, 8, 1)[:, None]
+    shake_px = 12 if "borrowing" in case else 8  # strips absorb a part of it
+    offsets_px = np.random.default_rng(0).uniform(-1, 1, (60, 2)) * np.where(np.arange(60) < 30, shake_px, 1)[:, None]
     offsets_px[:9] = 0  # what lies beyond the context does not matter
     clip = scenes.write(tmp_path / "in.mkv", (scenes.small_view(scenes.similarity(*one)) for one in offsets_px))
 
