@@ -15,7 +15,7 @@ from stabilize.video.frame import Frame, Plane
 from stabilize.video.metadata.colour import FULL_RANGE
 
 KERNEL_PX = 4  # the reach of the interpolation kernel
-ALIGNED_PX = 4  # the padding is a multiple of this, so that chroma keeps its siting
+ALIGNED_PX = 4  # a padding, and the start of a strip's tile, are multiples of this, so that chroma keeps its siting
 BLUR_FRACTION = 0.02  # the standard deviation of the blur, as a fraction of the plane's long side
 BLUR_FADE_FRACTION = 0.05  # the distance from the edge at which the blur is complete, in the same unit
 

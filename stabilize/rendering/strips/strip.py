@@ -7,13 +7,13 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32, WarpField
+from stabilize.rendering.fill.borders import ALIGNED_PX
 from stabilize.rendering.fill.layers import Placement, locate_nodes, rim_lines, sample_overview
 from stabilize.rendering.fill.lighting import chroma_at_nodes
 from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.warp.tiles import Tile
 
 BAND_SAMPLES = 9  # of a frame's overview: the depth inside its edge to which neighbours are compared with it
-ALIGNED_PX = 4  # a tile starts at a multiple of this, so that chroma keeps its siting
 KNOT_NODES = 8  # along a strip, the nodes that share one estimate of a neighbour's misalignment
 OVERHANG_MIN_PX = 0.5  # Up to this far beyond the frame, the warp repeats its outermost pixels.
 
