@@ -5,7 +5,7 @@ frame, which is the input frame without its wobble. A *span* is half the width a
 units, except for a `Margin`: the pixels (x, y) by which the output exceeds the frame on each side.
 
 The exact constraint is that the window's outline stays inside the frame after the wobble is added. The solver uses a
-substitute: the four corners keep a distance from each side, which `margins` measures.
+substitute: the four corners keep the distance from each side by which `outline_extents` exceeds their own extents.
 """
 
 from dataclasses import replace
@@ -137,29 +137,31 @@ def restore_edges(relaxed: Float16, wobble: Float16, spare: Float) -> None:
     relaxed += taken
 
 
-def margins(camera: CameraPath, pose: Float, part: slice, window: Margin = (0, 0)) -> tuple[Float, Float]:
-    """Measure the room that the wobble needs around the crop window, and check the exact constraint.
+def outline_extents(camera: CameraPath, pose: Float, part: slice, window: Margin, flare: Float | None = None) -> Float:
+    """Return how far (n, 4) the window's outline extends towards each of the `SIDES`, with the wobble.
 
     Args:
         camera: The camera path, with the wobble of all frames.
         pose: (n, 4) crop poses of the frames in `part`.
         part: The frames to measure.
         window: Pixels (x, y) by which the output exceeds the frame on each side.
-
-    Returns:
-        How much further (n, 4) the outline extends towards each of the `SIDES` with the wobble than without it, and how
-            far (n,) it then leaves the frame. The latter is zero or negative where the constraint holds.
+        flare: (n, 4, 3) distances that do not count: at the left or upper end of each side, at its middle, and at its
+            other end. They are interpolated linearly.
     """
-    frame_span, window_span = half_span(camera.geometry), output_span(camera.geometry, window)
-    border, corners = border_points(window_span, max(nodes_for(camera.wobble))), border_points(window_span, 2)
-    margin, overshoot = np.empty((len(pose), 4)), np.empty(len(pose))
+    square = border_points(np.ones(2), max(nodes_for(camera.wobble)))
+    border, along = square * output_span(camera.geometry, window), square.T[[1, 0, 1, 0]]
+    knot_weights = np.stack([-along, 1 - np.abs(along), along], axis=1).clip(min=0)
+    reached = np.empty((len(pose), 4))
     for chunk in spool.chunks(len(pose), camera.wobble, size=CHUNK_FRAMES):
         frames = slice(part.start + chunk.start, part.start + chunk.stop)
         wobble, lens = camera.wobble[frames], None if camera.lens is None else camera.lens[frames]
         rectified = apply_turns(border, pose[chunk], lens)
-        source_extents = extents(rectified + sample(wobble, rectified, camera.geometry.half_extent))
+        source = rectified + sample(wobble, rectified, camera.geometry.half_extent)
+        if flare is None or not flare[chunk].any():
+            reached[chunk] = extents(source)
+        else:
+            x, y = np.moveaxis(source, -1, 0)
+            reached[chunk] = (np.array([x, y, -x, -y]) - flare[chunk].swapaxes(0, 1) @ knot_weights).max(axis=2).T
         if lens is not None:
-            source_extents += np.tile(interpolation_error(pose[chunk], lens, wobble.shape[1:3]), 2)
-        margin[chunk] = source_extents - extents(apply_turns(corners, pose[chunk], lens))
-        overshoot[chunk] = (source_extents - np.tile(frame_span, 2)).max(axis=1)
-    return margin, overshoot
+            reached[chunk] += np.tile(interpolation_error(pose[chunk], lens, wobble.shape[1:3]), 2)
+    return reached

@@ -48,6 +48,14 @@ def select_frames(camera: CameraPath, frames: Index, timeline: Timeline) -> Came
     )
 
 
+def with_duplicates(camera: CameraPath, rendered: Timeline | None) -> tuple[CameraPath, Index]:
+    """Return the camera path of all `rendered` frames, and where its own are among them. None adds no frame."""
+    if rendered is None:
+        return camera, np.arange(len(camera.timeline))
+    distinct = np.searchsorted(rendered.pts, camera.timeline.pts)
+    return select_frames(camera, originals(distinct, len(rendered)), rendered), distinct
+
+
 def select_subject(subject: Subject | None, frames: Index) -> Subject | None:
     """Return the subject in the given frames, which are chosen as for `select_frames`."""
     if subject is None:

@@ -86,11 +86,6 @@ def window_cropping_ratio(path: SolvedPath) -> float | None:
     return min(cropping_ratio(path) / _window_fraction(path), 1.0) if min(path.margin) < 0 else None
 
 
-def borrows(path: StablePath) -> bool:
-    """Return whether a path is a crop that takes strips from neighbouring frames. Only a `SimilarityPath` can be."""
-    return bool(getattr(path, "borrows", False))
-
-
 def at_crop_limit(path: SolvedPath, max_crop: Float) -> NDArray[np.bool_]:
     """Return which frames (n,) are cropped as far as their limit (n,) allows; none if the border is filled."""
     return np.asarray((path.crop >= AT_LIMIT_SHARE * max_crop) & (path.border == "crop"))

@@ -67,6 +67,8 @@ class SolverTask:
     """The tunable thresholds."""
     outlooks: Callable[[int], Iterable[Outlook]] | None = None
     """Fuses the frames one by one, and yields what is known when each is due at a given look-ahead."""
+    strip_mismatch: Callable[[], Float32] | None = None
+    """Computes the `CameraPath.mismatch` by which a crop chooses its strips, if it may borrow any."""
 
 
 # The task of the plug-in that is running. Its five arguments cannot carry the rest to a solver that it calls.
@@ -173,7 +175,15 @@ def _solve_distinct_frames(task: SolverTask, rendered: Timeline | None = None) -
         speed_up, fps = task.hyperlapse
         path = solve_hyperlapse(camera, speed_up, config, task.progress, fps=fps, parameters=parameters)
     else:
-        path = solve_path(camera, config, task.progress, error=task.error, rendered=rendered, parameters=parameters)
+        path = solve_path(
+            camera,
+            config,
+            task.progress,
+            error=task.error,
+            rendered=rendered,
+            strip_mismatch=task.strip_mismatch,
+            parameters=parameters,
+        )
     return finished(path, task.correction, config)
 
 

@@ -5,25 +5,27 @@ horizon, a framed subject and a network's target are soft too, so that there is 
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from stabilize.core import Float
 from stabilize.errors import SolveError
-from stabilize.geometry.crop import extents, half_span, output_span
+from stabilize.geometry.crop import half_span, output_span
 from stabilize.notes.messages import Message
 from stabilize.path.crop_solver.inputs import SolverInput
 from stabilize.path.crop_solver.interior_point import Constraints
 from stabilize.path.crop_solver.objective import COMPONENTS, ROLL, SCALE, X, Y
 from stabilize.path.crop_solver.room import CORNERS, SAFETY_UNITS
 from stabilize.path.crop_solver.shrink import LESS_WOBBLE
+from stabilize.path.strips import ENDS, MIDDLE
 from stabilize.settings.keyframes import values_at
 
 # Smallest usable scale of the crop. If the wobble's margins leave less, the shot has no solution.
 SCALE_MIN = 0.3
 DERIVATIVE_STEP = 1e-7  # of the finite differences of the corners
-CORNER_SIDES = (np.arange(2) + 2 * (CORNERS < 0)).ravel()  # the side towards which the x and the y of each one point
+# The `CORNERS` at the ends of the right, bottom, left and top side, and the axis across each side.
+END_CORNERS, ACROSS = np.array([[1, 2], [3, 2], [0, 3], [0, 1]]), np.array([[0], [1], [0], [1]])
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,37 +113,44 @@ class Corners:
     scale: Float
     """(n,) scale of that placement."""
     outward: Float
-    """(n, 8) x and y of each corner, positive outwards."""
+    """(n, 4, 2) distance from the frame's centre, across each side, of its left or upper end and of the other."""
     rows: Float
-    """(n, 8, 4) their derivatives."""
+    """(n, 4, 2, 4) their derivatives."""
 
     @classmethod
     def at(cls, data: SolverInput, frames: slice, placement: Float) -> Corners:
         """Return the corners at a placement (n, 4)."""
 
         def outward(trial: Float) -> Float:
-            return (CORNERS * data.room.corners(data.camera, to_pose(trial), frames)).reshape(len(trial), -1)
+            return (CORNERS * data.room.corners(data.camera, to_pose(trial), frames))[:, END_CORNERS, ACROSS]
 
         present, changes = outward(placement), DERIVATIVE_STEP * np.eye(len(COMPONENTS))
         rows = np.stack([(outward(placement + change) - present) / DERIVATIVE_STEP for change in changes], axis=-1)
         return cls(placement[:, SCALE], present, rows)
 
-    @property
-    def reached(self) -> Float:
-        """(n, 4) how far they extend to the right, bottom, left and top."""
-        return extents(self.outward.reshape(-1, *CORNERS.shape) * CORNERS)
+    def reached(self, flare: Float) -> Float:
+        """Return the reach (n, 4) of the straight sides between them, less a flare (n, 4, 3)."""
+        at_ends, at_middle = self.outward - flare[..., ENDS], self.outward.mean(axis=2) - flare[..., MIDDLE]
+        return np.asarray(np.maximum(at_ends.max(axis=2), at_middle))
 
-    def within(self, bound: Float, scale_min: Float) -> Constraints:
-        """Keep them within a bound (n, 4) on each side, and the scale above its own (n,)."""
-        rows = np.pad(self.rows, ((0, 0), (0, 1), (0, 0)))
-        rows[:, -1, SCALE] = -1
-        return Constraints(rows, np.column_stack([bound[:, CORNER_SIDES] - self.outward, self.scale - scale_min]))
+    def within(self, bound: Float, flare: Float, scale_min: Float) -> Iterator[Constraints]:
+        """Keep the sides within a bound (n, 4) with a flare (n, 4, 3), and the scale above its own (n,)."""
+        yield self._per_end(bound[..., None] + flare[..., ENDS] - self.outward)
+        if flare.any():  # Otherwise, the ends keep the middle within the bound.
+            yield Constraints(self.rows.mean(axis=2), bound + flare[..., MIDDLE] - self.outward.mean(axis=2))
+        shrinking = np.broadcast_to(-np.eye(len(COMPONENTS))[SCALE], (len(bound), 1, len(COMPONENTS)))
+        yield Constraints(shrinking, (self.scale - scale_min)[:, None])
 
     def priced(self, edge: Float, price: Float, least_excess: Float) -> Constraints:
-        """Charge a price (n, 4) per unit by which a side passes an edge (n, 4); each of its corners pays half.
+        """Charge a price (n, 4) per unit by which a side passes an edge (n, 4); each of its ends pays half.
 
-        The cost has its true slope at the present excess, or at `least_excess` (n, 4) if that is larger.
+        The cost has its true slope at the present excess, or at `least_excess` (n, 4, 2) if that is larger.
         """
-        free = edge[:, CORNER_SIDES] - self.outward
-        excess = np.maximum(-free, least_excess[:, CORNER_SIDES].clip(min=0))
-        return Constraints(self.rows, free, np.hypot(excess, SAFETY_UNITS) / (price[:, CORNER_SIDES] / 2))
+        free = edge[..., None] - self.outward
+        excess = np.maximum(-free, least_excess.clip(min=0))
+        compliance = np.hypot(excess, SAFETY_UNITS) / (price[..., None] / 2)
+        return replace(self._per_end(free), compliance=compliance.reshape(len(free), -1))
+
+    def _per_end(self, free: Float) -> Constraints:
+        """Let each end move outwards by at most a distance (n, 4, 2)."""
+        return Constraints(self.rows.reshape(len(free), -1, len(COMPONENTS)), free.reshape(len(free), -1))

@@ -11,7 +11,7 @@ import numpy as np
 
 from stabilize.core import CameraPath, Float, Timeline
 from stabilize.geometry.fill_reach import MOSAIC_SECTION_S, REACH_S
-from stabilize.geometry.frame_selection import originals, select_frames, take_rows
+from stabilize.geometry.frame_selection import take_rows, with_duplicates
 from stabilize.geometry.smoothing import (
     high_pass,
     in_frames,
@@ -22,7 +22,6 @@ from stabilize.path.coverage import CHUNK_FRAMES, Coverage, InventedArea, covere
 from stabilize.path.crop_solver.inputs import SolverInput, steps_to_stabilise
 from stabilize.path.crop_solver.interior_point import Constraints
 from stabilize.path.shake import output_steps
-from stabilize.path.strips import strip_depths
 from stabilize.runtime import spool
 from stabilize.settings.keyframes import values_at
 
@@ -31,7 +30,7 @@ LOOK_BEYOND = 1.5  # A frame gets a plane if this multiple of its offset is outs
 
 
 def with_coverage(data: SolverInput, camera: CameraPath, rendered: Timeline | None = None) -> SolverInput:
-    """Add to the solver's input what neighbours show: the strips of a crop, or the corridor of a filled border.
+    """Add to the solver's input the corridor of a filled border, if the invented area is limited.
 
     Args:
         data: The input of the solver.
@@ -39,15 +38,9 @@ def with_coverage(data: SolverInput, camera: CameraPath, rendered: Timeline | No
         rendered: All frames that the renderer sees, if `camera` leaves out duplicates.
     """
     limit, parameters = data.config.invented_limit, data.parameters.coverage
-    may_borrow = data.config.borrow_limit > 0 and camera.mismatch is not None
-    if limit is None and not may_borrow:
-        return data
-    distinct, shown = np.arange(len(camera.timeline)), camera
-    if rendered is not None:
-        distinct = np.searchsorted(rendered.pts, camera.timeline.pts)
-        shown = select_frames(camera, originals(distinct, len(rendered)), rendered)
     if limit is None:
-        return replace(data, strips=lambda frames: strip_depths(shown, distinct[frames], parameters))
+        return data
+    shown, distinct = with_duplicates(camera, rendered)
     radius = covered_radii(shown, parameters)
     radius = radius if rendered is None else take_rows(radius, distinct)
 

@@ -21,7 +21,7 @@ from stabilize.path.crop_solver.objective import ROLL, SCALE, Objective
 from stabilize.path.crop_solver.room import SAFETY_UNITS
 from stabilize.path.crop_solver.tripod import locked_view
 from stabilize.path.crop_solver.windows import cross_fade, map_windows, shot_windows
-from stabilize.path.strips import usable_depth
+from stabilize.path.strips import ENDS, usable_depth
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +32,8 @@ class ShotPath:
     """(n, 4) crop poses."""
     limit: Float
     """(n, 4) how far the window may reach to the right, bottom, left and top; it does so within a tolerance."""
+    flare: Float
+    """(n, 4, 3) what is added to that limit along each side."""
 
 
 def solve_shot(data: SolverInput, shot: slice) -> ShotPath:
@@ -45,16 +47,16 @@ def solve_shot(data: SolverInput, shot: slice) -> ShotPath:
         scale_min = np.broadcast_to(room.scale_min[shot].max(), room.scale_min.shape)
         data = replace(data, room=replace(room, scale_min=scale_min))
     if data.config.tripod and (pose := locked_view(data, shot)) is not None:
-        return ShotPath(pose, np.tile(room.frame + room.beyond, (len(pose), 1)))
+        return ShotPath(pose, np.tile(room.frame + room.beyond, (len(pose), 1)), np.zeros((len(pose), 4, 3)))
     solved = cross_fade(map_windows(partial(_solve_window, data), shot_windows(shot, data.interval_s)))
-    placement, limit = np.hsplit(solved, 2)
+    placement, limit, flare = np.hsplit(solved, [4, 8])
     if is_static:  # Each window has found a scale of its own.
         placement[:, SCALE] = placement[:, SCALE].min()
-    return ShotPath(to_pose(placement), limit)
+    return ShotPath(to_pose(placement), limit, flare.reshape(-1, 4, 3))
 
 
 def _solve_window(data: SolverInput, frames: slice) -> Float:
-    """Return the placement and its `ShotPath.limit` in one time window, side by side (n, 8).
+    """Return the placement, and the limit and flare of its `ShotPath`, in one time window, side by side (n, 20).
 
     The weights change for a fixed number of rounds. Further rounds follow while the exact constraints do not hold.
     """
@@ -69,32 +71,37 @@ def _solve_window(data: SolverInput, frames: slice) -> Float:
     # The bounds of the corners: they pay beyond the first, and may not pass the second.
     edge = np.tile(room.frame, (len(placement), 1))
     limit = bound = edge + room.beyond
+    margin, flare = np.zeros_like(edge), np.zeros((*edge.shape, 3))
     strips: Float | None = None
     planes: list[Constraints] = []
     for finished in range(1, 2 * parameters.rounds + 1):
         camera_motion, scale_min = objective.camera_motion(placement), smallest_scale(data, frames, bound)
         band, gradient = objective.quadratic(placement, objective.residuals(placement, camera_motion), weights)
         constraints = [
-            corners.within(bound, scale_min),
+            *corners.within(bound, flare, scale_min),
             *(soft_range.linearised(placement, range_price) for soft_range in ranges),
             *(plane.relative_to(placement) for plane in planes),
         ]
-        if (bound > edge).any():
+        if (bound > edge).any() or flare.any():
             # The price is linearised at the present excess, or at first at the largest, so that it need not grow.
             is_first = finished in (1, parameters.plain_rounds + 1)
             price = np.outer(objective.price * room.price, 1 / room.frame)
-            constraints.append(corners.priced(edge, price, (bound - edge) * is_first))
+            constraints.append(corners.priced(edge, price, ((bound - edge)[..., None] + flare[..., ENDS]) * is_first))
         placement = placement + minimise(band, gradient, constraints)
         # The optimiser keeps the scale's bounds only to a tolerance.
         placement[:, SCALE] = 1 if room.is_scale_fixed else np.maximum(placement[:, SCALE], scale_min)
 
         pose, corners = to_pose(placement), Corners.at(data, frames, placement)
-        margin = room.margin(data.camera, pose, frames)
-        reached = corners.reached + margin
         if finished == parameters.plain_rounds:
             strips = _worthwhile_strips(data, frames, placement[:, SCALE])
         if strips is not None and finished < parameters.rounds:
-            limit = room.frame + usable_depth(strips, reached, data.camera.geometry)
+            ends = corners.outward + margin[..., None]
+            if finished == parameters.rounds - 1:  # A side that is close to the frame's edge now stays inside it.
+                strips = strips * (np.abs(ends.max(axis=2) - room.frame) > parameters.thinnest_strip)[..., None]
+            depth, flare = usable_depth(strips, ends, data.camera.geometry)
+            limit = room.frame + depth
+        reached = room.reached(data.camera, pose, frames, flare)
+        margin = reached - corners.reached(flare)
         is_outside = bool((reached > limit).any())
         added = margin + SAFETY_UNITS
         # In the additional rounds the bound only shrinks, so that it cannot oscillate.
@@ -106,7 +113,7 @@ def _solve_window(data: SolverInput, frames: slice) -> Float:
             weights = objective.weights(objective.residuals(placement, camera_motion))
         elif not is_outside:
             break
-    return np.hstack([placement, limit])
+    return np.hstack([placement, limit, flare.reshape(len(flare), -1)])
 
 
 def _worthwhile_strips(data: SolverInput, frames: slice, scale: Float) -> Float | None:

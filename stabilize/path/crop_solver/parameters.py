@@ -75,10 +75,12 @@ class ObjectiveParameters:
     """Cost of a borrowed strip, over that of the crop which would avoid it. Below 1, the window would keep growing."""
     fill_price: float = 0.2
     """The same for a filled border."""
-    plain_rounds: int = 3
+    plain_rounds: int = 5
     """Number of rounds without strips, which show what a plain crop would cost. It must be below `rounds`."""
-    borrowing_crops: tuple[float, float] = (0.03, 0.05)
+    borrowing_crops: tuple[float, float] = (0.04, 0.06)
     """Fractions of the width that a plain crop would lose, between which the allowed strip grows to its full width."""
+    thinnest_strip: float = 0.002
+    """Width below which a strip is given up in the last round. It gains little, but takes as long to render."""
     horizon: float = 10.0
     """Cost per radian of horizon tilt, in crop prices. It exceeds what levelling crops, so only the limit stops it."""
     target: float = 2.0

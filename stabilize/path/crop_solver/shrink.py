@@ -26,14 +26,16 @@ LESS_WOBBLE = Message(
 )
 
 
-def shrink_into_room(camera: CameraPath, shot: slice, pose: Float, limit: Float, room: Room, *, uniform: bool) -> Float:
-    """Return a shot's crop poses (n, 4) with which the window keeps a limit (n, 4) on its reach exactly.
+def shrink_into_room(
+    camera: CameraPath, shot: slice, pose: Float, limit: Float, room: Room, *, uniform: bool, flare: Float | None = None
+) -> Float:
+    """Return a shot's crop poses (n, 4) with which the window keeps a limit (n, 4) and its flare (n, 4, 3) exactly.
 
     Raises SolveError if that fails.
     """
     return shrink_until_inside(
         pose,
-        lambda trial: (room.reached(camera, trial, shot) > limit).any(axis=1),
+        lambda trial: (room.reached(camera, trial, shot, flare) > limit).any(axis=1),
         uniform,
         round(FADE_FRAMES * rate_factor(camera.timeline.interval_s)),
         room.scale_min[shot],

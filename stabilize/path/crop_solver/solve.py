@@ -4,11 +4,12 @@ Each shot is solved by itself: `crop_solver.loop` minimises `crop_solver.objecti
 """
 
 import logging
+from collections.abc import Callable
 from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import CameraPath, Float, Float16, Timeline
+from stabilize.core import CameraPath, Float, Float16, Float32, Timeline
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import IDENTITY, relax_edge_wobble, restore_edges
 from stabilize.geometry.similarity import to_complex
@@ -24,6 +25,7 @@ from stabilize.path.crop_solver.wobble_room import within_crop_limit
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.shot_names import describe_shot
 from stabilize.path.similarity import SimilarityPath
+from stabilize.path.strips import lazy_strip_depths
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
 from stabilize.settings.path import SMOOTHNESS_S, PathConfig
@@ -40,6 +42,7 @@ def solve_path(
     *,
     error: Float | None = None,
     rendered: Timeline | None = None,
+    strip_mismatch: Callable[[], Float32] | None = None,
     parameters: PathParameters = DEFAULT_PARAMETERS,
 ) -> SimilarityPath:
     """Return the steadiest path that the crop or fill limit allows.
@@ -52,6 +55,7 @@ def solve_path(
         progress: Called after each shot with the number of frames done and their total.
         error: (n-1,) standard error of each step, in units of half the long side. None means that all are exact.
         rendered: All frames that the renderer sees, if `camera` leaves out duplicates.
+        strip_mismatch: Computes the `CameraPath.mismatch` of all those frames. Without it, a crop borrows nothing.
         parameters: The tunable thresholds.
 
     Raises:
@@ -66,6 +70,8 @@ def solve_path(
             data, camera = replace(data, whole_wobble=camera.wobble), relax_edge_wobble(camera)
         camera = within_crop_limit(camera, config, parameters.objective.medium_sigma_s)
     data = replace(data, camera=replace(data.camera, wobble=camera.wobble))
+    if strip_mismatch is not None and config.borrow_limit > 0:
+        data = replace(data, strips=lazy_strip_depths(camera, rendered, strip_mismatch, parameters.coverage))
     path = solve_shots(data, camera, progress, rendered)
     is_default_time = config.auto_smoothness and (path.crop_pose != IDENTITY).any()
     return replace(path, smoothness_range_s=(SMOOTHNESS_S, SMOOTHNESS_S)) if is_default_time else path
@@ -134,13 +140,15 @@ def _turned_into_room(data: SolverInput, turned: CameraPath, shot: slice, solved
     """Add a shot's turns to the camera path in place, and return crop poses (n, 4) whose final warp keeps the limit."""
     if data.whole_wobble is not None and (solved.limit > data.room.frame).any():
         # Beside a strip, the frame's edge is in view, and its wobble can be corrected without any crop.
-        spare = solved.limit - np.maximum(data.room.reached(data.camera, solved.pose, shot), data.room.frame)
+        reached = data.room.reached(data.camera, solved.pose, shot, solved.flare)
+        spare = solved.limit - np.maximum(reached, data.room.frame)
         for chunk in spool.chunks(len(spare), turned.wobble, data.whole_wobble):
             restore_edges(turned.wobble[shot][chunk], data.whole_wobble[shot][chunk], spare[chunk])
     if turned.lens is not None:
         turn_frames(turned, shot, to_complex(solved.pose)[:, 1])
     uniform = data.config.zoom == "static" or data.config.tripod
-    return shrink_into_room(replace(turned, lens=None), shot, solved.pose, solved.limit, data.room, uniform=uniform)
+    final = replace(turned, lens=None)
+    return shrink_into_room(final, shot, solved.pose, solved.limit, data.room, uniform=uniform, flare=solved.flare)
 
 
 def _needs_solving(data: SolverInput, shot: slice) -> bool:

@@ -38,6 +38,7 @@ from stabilize.notes.path import (
     subject_off_centre,
     window_off_subject,
 )
+from stabilize.path.crop_solver.room import room_of
 from stabilize.path.measure import SolvedPath
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
@@ -101,7 +102,7 @@ def framing_of(
     has_target = camera.subject is not None or camera.focus is not None
     if not (any(window) or (has_target and (keeps_subject or config.center))):
         return None
-    output, room = output_span(camera.geometry, window), _room(camera, config, window)
+    output, room = output_span(camera.geometry, window), room_of(camera, config, window).centre_range(camera.geometry)
     smallest = (1 - values_at(config.max_crop, camera.timeline.time_s))[:, None] * output
     usual = parameters.slack_without_subject if any(window) and not config.tripod else ANYWHERE_UNITS
     middle, half, slack_max = np.zeros((frames, 2)), np.zeros((frames, 2)), np.full((frames, 2), usual)
@@ -181,14 +182,6 @@ def _held(seen: NDArray[np.bool_], reach_s: float, interval_s: float) -> Float:
     return running_maximum(seen.astype(np.float64), 2 * round(in_frames(reach_s, interval_s)) + 1)
 
 
-def _room(camera: CameraPath, config: PathConfig, window: Margin) -> Float:
-    """Return how far (n, 2) the window's centre can be from the frame's."""
-    frame, output = half_span(camera.geometry), output_span(camera.geometry, window)
-    if config.output_border != "crop":
-        return np.tile(frame * (1 + 2 * config.max_fill) - output, (len(camera.timeline), 1))
-    return np.asarray(frame - (1 - values_at(config.max_crop, camera.timeline.time_s))[:, None] * output)
-
-
 def _staying(position: Float, interval_s: float, parameters: FramingParameters) -> Float:
     """Return a weight (n, 1) that is 0 where a subject at the positions (n, 2) only passes through the frame."""
     if len(position) < 2:
@@ -263,7 +256,8 @@ def center_notes(
     centre = np.zeros((len(seen), 2)) if camera.subject is None else camera.subject.centre
     centre = centre if camera.focus is None else np.where(has_focus[:, None], camera.focus[:, :2], centre)
     away = np.abs(centre[seen])
-    lacking = (away - parameters.framing.center_room_fraction * _room(camera, config, window)[seen]).max(axis=1)
+    room = room_of(camera, config, window).centre_range(camera.geometry)
+    lacking = (away - parameters.framing.center_room_fraction * room[seen]).max(axis=1)
     if np.mean(lacking > parameters.framing.off_centre_distance) < parameters.framing.off_centre_fraction:
         return _window_notes(path, centre, seen, window, parameters.framing) if any(window) else ()
     frame, output = half_span(camera.geometry), output_span(camera.geometry, window)

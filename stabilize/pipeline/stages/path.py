@@ -9,10 +9,12 @@ from functools import partial
 
 import numpy as np
 
+from stabilize.core import Float32
 from stabilize.core.outlook import Outlook
 from stabilize.core.sphere_camera import SphereCamera
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.geometry.turn import fast_shift, with_turns
+from stabilize.path.crop_solver.parameters import MismatchParameters
 from stabilize.path.measure import SolvedPath
 from stabilize.path.mismatch import edge_mismatch
 from stabilize.path.solvers import SolverTask, run_solver
@@ -34,10 +36,8 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
     speed_up = config.render.hyperlapse
     # A crop borrows only what the analysis has seen to agree, and the frames of a hyperlapse are too far apart.
     may_borrow = config.path.borrow_limit > 0 and motion.edge_change is not None and speed_up is None
-    if may_borrow or config.path.invented_limit is not None:
-        steadied, coverage = with_turns(camera, fast_shift(camera, config.fuse.wobble_s)), parameters.path.coverage
-        mismatch = edge_mismatch(steadied, motion, coverage.strip if may_borrow else coverage.border)
-        camera = replace(camera, mismatch=mismatch)
+    if config.path.invented_limit is not None:
+        camera = replace(camera, mismatch=_mismatch(fused, parameters.path.coverage.border))
     task = SolverTask(
         camera,
         fused.rotation,
@@ -52,8 +52,15 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
         hyperlapse=None if speed_up is None else (speed_up, config.render.fps),
         parameters=parameters.path,
         outlooks=partial(_fuse_stream, fused, parameters),
+        strip_mismatch=partial(_mismatch, fused, parameters.path.coverage.strip) if may_borrow else None,
     )
     return run_solver(task)
+
+
+def _mismatch(fused: FusedMotion, parameters: MismatchParameters) -> Float32:
+    """Return `CameraPath.mismatch`, for frames that are turned about as far as the solver will turn them."""
+    steadied = with_turns(fused.camera, fast_shift(fused.camera, fused.config.fuse.wobble_s))
+    return edge_mismatch(steadied, fused.motion, parameters)
 
 
 def _fuse_stream(fused: FusedMotion, parameters: Parameters, look_ahead: int) -> Iterator[Outlook]:

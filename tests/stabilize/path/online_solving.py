@@ -5,11 +5,11 @@ from fractions import Fraction
 import numpy as np
 
 from stabilize.core import CameraPath, FrameGeometry, Timeline
-from stabilize.geometry.crop import margins
 from stabilize.path.online.solver import solve_outlooks
 from stabilize.path.shake import output_steps
 from stabilize.settings import PathConfig
 from tests.stabilize.path.outlooks import window_outlooks
+from tests.stabilize.path.shaking_camera import overshoot
 
 FPS, PX = 30, 320
 
@@ -29,7 +29,7 @@ def solved(position, look_ahead, fps=FPS, wobble=None, *, level=None, pts=None, 
     config = PathConfig(solver="online", look_ahead=look_ahead, **settings)
     camera = camera_of(slice(0, frames))
     path = solve_outlooks(camera, window_outlooks(camera, camera_of, look_ahead), config)
-    assert margins(path.camera, path.crop_pose, slice(0, frames), path.margin)[1].max() <= 1e-12
+    assert overshoot(path.camera, path.crop_pose, slice(0, frames), path.margin).max() <= 1e-12
     turn, shift = output_steps(step, path.crop_pose).T
     shift = shift * path.width_share[1:]  # without the magnification by the crop
     moves = np.column_stack([shift.real, shift.imag, np.angle(turn)])

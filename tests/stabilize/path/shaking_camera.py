@@ -7,6 +7,7 @@ from scipy.interpolate import interp1d
 from scipy.ndimage import gaussian_filter
 
 from stabilize.core import CameraPath, FrameGeometry, Timeline, field_nodes
+from stabilize.geometry.crop import half_span, outline_extents
 from stabilize.geometry.similarity import compose, inverse, to_real
 from stabilize.path.similarity import SimilarityPath
 
@@ -45,3 +46,8 @@ def stays_inside(path: SimilarityPath) -> bool:
     """Whether every seventh field, at the pixels, lies between the outermost pixels' centres."""
     fields = (over_pixels(field_of_frame(path, i)) for i in range(0, len(path.crop_pose), 7))
     return all(field.min() >= 0 and (field <= np.array([639, 359])).all() for field in fields)
+
+
+def overshoot(camera: CameraPath, pose: np.ndarray, part: slice, window: tuple[int, int] = (0, 0)) -> np.ndarray:
+    """Return how far (n,) the window's outline leaves the frame; zero or less where it stays inside."""
+    return (outline_extents(camera, pose, part, window) - np.tile(half_span(camera.geometry), 2)).max(axis=1)

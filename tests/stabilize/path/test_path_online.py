@@ -9,12 +9,12 @@ import pytest
 from stabilize.config import Config, with_settings
 from stabilize.core import Float, FrameGeometry, Motion, MotionModel, Timeline
 from stabilize.errors import UsageError
-from stabilize.geometry.crop import margins
 from stabilize.geometry.similarity import compose, inverse
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.pipeline import solve
 from tests.short_clips import small_pictures
+from tests.stabilize.path.shaking_camera import overshoot
 
 GEOMETRY, TIME_BASE = FrameGeometry(240, 136), Fraction(1, 30)
 
@@ -42,7 +42,7 @@ def _shaken(frames: int) -> Motion:
 def _online(motion: Motion, look_ahead: int, *settings: str) -> tuple[Float, Float]:
     """Crop poses, and RMS accelerations in the input and the output."""
     path = solve(motion, with_settings(Config(), ["path.solver=online", f"path.look_ahead={look_ahead}", *settings]))
-    assert margins(path.camera, path.crop_pose, slice(0, len(path.timeline)))[1].max() <= 0, "the crop is hard"
+    assert overshoot(path.camera, path.crop_pose, slice(0, len(path.timeline))).max() <= 0, "the crop is hard"
     return path.crop_pose, _accelerations(path)
 
 

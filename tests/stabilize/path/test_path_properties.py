@@ -14,10 +14,10 @@ from scipy.ndimage import gaussian_filter
 
 from stabilize.core import CameraPath, FrameGeometry, Timeline
 from stabilize.errors import SolveError
-from stabilize.geometry.crop import margins
 from stabilize.geometry.similarity import compose, inverse, to_complex, to_real
 from stabilize.path.crop_solver.solve import solve_path
 from stabilize.settings import PathConfig
+from tests.stabilize.path.shaking_camera import overshoot
 
 WIDE, SQUARE = FrameGeometry(640, 360), FrameGeometry(360, 360)
 NODES = (7, 9)
@@ -87,7 +87,7 @@ def test_a_path_is_finite_inside_and_reproducible(take: Take, config: PathConfig
     assert np.isfinite(path.crop_pose).all()
     np.testing.assert_array_equal(solve_path(camera, config).crop_pose, path.crop_pose)
     whole = slice(0, take.frames)
-    assert (margins(path.camera, path.crop_pose, whole)[1] <= 1e-9).all()
+    assert (overshoot(path.camera, path.crop_pose, whole) <= 1e-9).all()
 
 
 def _poses(camera: CameraPath, config: PathConfig) -> np.ndarray:

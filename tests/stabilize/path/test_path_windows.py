@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from stabilize.geometry.crop import half_span, margins
+from stabilize.geometry.crop import half_span
 from stabilize.path.crop_solver.parameters import ObjectiveParameters
 from stabilize.path.crop_solver.room import room_of
 from stabilize.path.crop_solver.shrink import shrink_into_room
@@ -12,7 +12,15 @@ from stabilize.path.crop_solver.windows import OVERLAP_FRAMES, WINDOW_FRAMES
 from stabilize.path.similarity import SimilarityPath
 from stabilize.runtime.parallel import THREADS_MAX, cores
 from stabilize.settings import PathConfig
-from tests.stabilize.path.shaking_camera import HD, camera_of, field_of_frame, over_pixels, shaky_steps, stays_inside
+from tests.stabilize.path.shaking_camera import (
+    HD,
+    camera_of,
+    field_of_frame,
+    over_pixels,
+    overshoot,
+    shaky_steps,
+    stays_inside,
+)
 
 
 @pytest.mark.slow_after_first
@@ -27,7 +35,7 @@ def test_no_pixel_ever_comes_from_outside_the_frame(zoom: str, shake: float, wob
 def test_the_margins_measure_the_field_along_the_border() -> None:
     camera = camera_of(shaky_steps(40, 2), 0.006)
     pose = np.tile([0.9, 0.01, 0.02, 0.0], (40, 1))
-    _, outside = margins(camera, pose, slice(0, 40))
+    outside = overshoot(camera, pose, slice(0, 40))
     path = SimilarityPath(camera, pose)
     fields = np.array([camera.geometry.to_unit(over_pixels(field_of_frame(path, i))) for i in range(40)])
     true = (np.abs(fields) - half_span(HD)).max(axis=(1, 2, 3))
@@ -37,7 +45,7 @@ def test_the_margins_measure_the_field_along_the_border() -> None:
 @pytest.mark.parametrize("shake, wobble", [(0.05, 0.004), (0.4, 0.006)])
 def test_wobble_and_violent_shake_keep_the_crop_limit_exactly(shake: float, wobble: float) -> None:
     path = solve_path(camera_of(shaky_steps(60, 3, shake, 0.02), wobble), PathConfig(max_crop=0.2))
-    assert margins(path.camera, path.crop_pose, slice(0, 60))[1].max() <= 0
+    assert overshoot(path.camera, path.crop_pose, slice(0, 60)).max() <= 0
     assert path.crop.max() <= 0.2 + 1e-12
 
 
@@ -49,7 +57,7 @@ def test_a_shot_of_any_length_can_be_shrunk_into_the_frame(frames: int) -> None:
     room = room_of(camera, PathConfig(), (0, 0), ObjectiveParameters())
     shrunk = shrink_into_room(camera, slice(0, frames), pose, room.frame, room, uniform=False)
     assert shrunk.shape == pose.shape
-    assert margins(camera, shrunk, slice(0, frames))[1].max() <= 0
+    assert overshoot(camera, shrunk, slice(0, frames)).max() <= 0
     assert np.abs(np.diff(np.hypot(shrunk[:, 0], shrunk[:, 1]))).max() < 0.02
 
 
