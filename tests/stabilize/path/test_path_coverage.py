@@ -48,12 +48,12 @@ def worst(path: SimilarityPath) -> float:
     return max(unseen(path, index) for index in [*ends, *range(5, len(path.timeline), 11)])
 
 
-def swaying_pan(frames: int = 121, fps: int = 30) -> CameraPath:
+def swaying_pan(frames: int = 121, fps: int = 30, sway: float = 1.0) -> CameraPath:
     """Return a pan that starts and ends slowly in its sway, so that an even pan would overshoot both ends."""
     time_s = np.arange(frames) / fps
     step = shaky_steps(frames, shake=0.001, roll=0.001)
-    step[:, 2] += np.diff(0.4 * time_s + 0.08 * np.cos(2 * np.pi * 0.625 * time_s))
-    step[:, 3] += np.diff(0.25 * time_s + 0.05 * np.cos(2 * np.pi * 0.625 * time_s))
+    step[:, 2] += np.diff(0.4 * time_s + sway * 0.08 * np.cos(2 * np.pi * 0.625 * time_s))
+    step[:, 3] += np.diff(0.25 * time_s + sway * 0.05 * np.cos(2 * np.pi * 0.625 * time_s))
     return replace(camera_of(step), timeline=Timeline(np.arange(frames), Fraction(1, fps)))
 
 
@@ -75,7 +75,7 @@ def motion_of(camera: CameraPath, **changes: object) -> Motion:
         (replace(swaying_pan(), shots=(slice(0, 73), slice(73, 121))), {}),
         (select_frames(swaying_pan(), np.arange(145) * 5 // 6, Timeline(np.arange(145), Fraction(1, 30))), {}),
         (camera_of(np.tile([1, 0, 0, 0.002], (300, 1))), {"tripod": True}),
-        (swaying_pan(), {"aspect": "3:2"}),
+        (swaying_pan(sway=1.3), {"aspect": "3:2"}),
     ],
     ids=["plain", "60 fps", "cut", "duplicates", "tripod that cannot lock", "reframed"],
 )
