@@ -140,6 +140,12 @@ def borrowing_ignored(obstacle: str) -> Note:
     return Note("ignored_setting", "warning", Message(Option("--max-borrow"), " has no effect with ", obstacle))
 
 
+def border_option_ignored(option: Option, border: str) -> Note:
+    """An option of filled borders was given for a run with another border."""
+    text = Message(option, f" has no effect with the border '{border}'")
+    return Note("ignored_setting", "warning", text, Message("remove it, or use ", Option("--full-frame", True)))
+
+
 def near_objects_bob() -> Note:
     """The parallax of a walk remains, because the mesh is too coarse for it."""
     remedy = Message(Option("--quality", "high"), " reduces that, but is slower")

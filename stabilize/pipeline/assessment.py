@@ -19,7 +19,7 @@ from stabilize.path.solvers import (
 )
 from stabilize.pipeline.analysis import motion_look_ahead
 from stabilize.pipeline.focus import focus_remedies
-from stabilize.pipeline.plain_crop import plain_crop_notes
+from stabilize.pipeline.plain_crop import plain_crop_notes, unused_border_notes
 from stabilize.pipeline.rules import pinning_conflict, quality_conflict
 from stabilize.pipeline.solve_plan import SolveInputs
 from stabilize.pipeline.stages.fusion import FusedMotion
@@ -72,6 +72,7 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
     notes += () if config.render.remove_bars or config.decode.active_area != "auto" else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     notes += plain_crop_notes(motion, config, video, float(at_crop_limit(path, max_crop).mean()))
+    notes += unused_border_notes(config)
     tracking = replace(tracking_of(motion, rotation, path.timeline, disputed), is_analysed=is_analysed)
     subject = subject_shake(path)
     facts = evidence(

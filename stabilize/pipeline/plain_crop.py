@@ -1,6 +1,6 @@
-"""Say why a run borrows no strips from neighbouring frames, where the user would expect it to.
+"""Say why a run takes no pixels from neighbouring frames, where the user would expect it to.
 
-`rules` refuses `--max-borrow` where it contradicts another option. Here it only has no effect.
+`rules` refuses `--max-borrow` where it contradicts another option. Here an option only has no effect.
 """
 
 from stabilize.core import Motion
@@ -8,26 +8,19 @@ from stabilize.notes import path as path_notes
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.reporting.advice.crop_limit import AT_LIMIT_FRAMES
+from stabilize.settings import PathConfig
 from stabilize.settings.config import Config
-from stabilize.settings.values import LEAST_SQUARES
 from stabilize.video.probe import MediaInfo
 
 
 def why_nothing_is_borrowed(config: Config, video: MediaInfo | None) -> str | None:
     """Return what rules out `--max-borrow`, such as "3-D video"; None if neither the settings nor the video do."""
-    path = config.path
     obstacles = (
-        (path.frame == "expand", Option("--frame", "expand")),
-        (path.border == "fill", Option("--full-frame", True)),
-        (path.border not in (None, "crop"), Option("--border", path.border)),
-        (path.solver != LEAST_SQUARES, Option("--solver", path.solver)),
-        (path.model != "mesh", Option("--model", path.model)),
-        (path.lock_at_s is not None, Option("--lock-at")),
         (config.render.hyperlapse is not None, Option("--hyperlapse")),
         (video is not None and video.video.stereo is not None, Message("3-D video")),
         (video is not None and video.video.layout.has_alpha, Message("video with an alpha channel")),
     )
-    return next((obstacle for applies, obstacle in obstacles if applies), None)
+    return config.path.borrowing_obstacle or next((obstacle for applies, obstacle in obstacles if applies), None)
 
 
 def plain_crop_notes(motion: Motion, config: Config, video: MediaInfo | None, at_crop_limit: float) -> tuple[Note, ...]:
@@ -43,3 +36,14 @@ def plain_crop_notes(motion: Motion, config: Config, video: MediaInfo | None, at
     # Without the video, the motion may be that of 3-D video or of video with alpha, which no analysis would change.
     can_be_measured = obstacle is None and video is not None and not config.motion.is_log_only
     return (path_notes.edges_unmeasured(),) if can_be_measured and at_crop_limit >= AT_LIMIT_FRAMES else ()
+
+
+def unused_border_notes(config: Config) -> tuple[Note, ...]:
+    """Return a warning for each option that was changed, but concerns another border than the run's."""
+    path, border = config.path, config.path.output_border
+    unused = (
+        (border == "crop" and path.max_fill != PathConfig().max_fill, Option("--max-fill")),
+        (border != "fill" and path.max_invented is not None, Option("--max-invented")),
+        (border != "fill" and config.render.no_stretch, Option("--no-stretch", True)),
+    )
+    return tuple(path_notes.border_option_ignored(option, border) for applies, option in unused if applies)

@@ -4,9 +4,10 @@ The checks, the command line options, TOML, the reference page and the JSON sche
 generated from these descriptions. This package imports nothing heavy, because `--help` needs it.
 """
 
+from stabilize.settings.fuse import FuseConfig
 from stabilize.settings.motion import GyroConfig, MotionConfig, SubjectPoint
 from stabilize.settings.output import EncodeConfig, RenderConfig
-from stabilize.settings.path import FuseConfig, PathConfig
+from stabilize.settings.path import PathConfig
 from stabilize.settings.source import DecodeConfig, PartConfig
 from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import (

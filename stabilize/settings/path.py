@@ -1,14 +1,14 @@
-"""Settings of the camera path: sensor fusion, smoothing and cropping."""
+"""Settings of the camera path: smoothing, cropping and framing."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from functools import wraps
 from typing import Annotated, Any, Literal
 
 from msgspec import Meta
 
 from stabilize.errors import UsageError
 from stabilize.notes.messages import Message, Option
+from stabilize.settings.implied import sets_implied
 from stabilize.settings.schema import Settings, about
 from stabilize.settings.strength import AxisStrength
 from stabilize.settings.values import (
@@ -30,100 +30,9 @@ from stabilize.settings.values import (
 SMOOTHNESS_S = 1.0
 MAX_BORROW = 0.04
 MAX_INVENTED = 0.02
-WOBBLE_LIMIT = 0.03
 
 
-def _sets_implied[Section: Settings](kind: type[Section]) -> type[Section]:
-    """Decorate a keyword-only settings class, so that its constructor applies `with_implied`."""
-    create: Callable[..., None] = kind.__init__
-
-    @wraps(create)
-    def initialise(self: Section, **named: Any) -> None:
-        create(self, **kind.with_implied(named))
-
-    kind.__init__ = initialise  # type: ignore[assignment, method-assign]
-    return kind
-
-
-@_sets_implied
-@dataclass(frozen=True, slots=True, kw_only=True)
-class FuseConfig(Settings):
-    """Settings of the local correction that removes wobble: rolling shutter, parallax jitter and lens shift.
-
-    The `fuse` table of `docs/reference/settings.md` describes every field. `dataclasses.replace` passes all fields, so
-    to make the default limit hard with it, also pass `auto_wobble_limit=False`.
-
-    Raises:
-        UsageError: If a value is out of range.
-
-    Examples:
-        >>> FuseConfig(wobble_limit=0).wobble_limit  # no local correction
-        0.0
-    """
-
-    quality: Annotated[
-        Literal["standard", "high"],
-        about(
-            "high: steadier walks, but slower.",
-            option="--quality",
-            metavar="LEVEL",
-            details="It removes the bob of near objects by their depth.",
-        ),
-    ] = "standard"
-    depth: Annotated[
-        bool,
-        about(
-            "With high quality, remove the parallax of the camera's bob.",
-            details="Turn it off if the background wavers beside near objects.",
-        ),
-    ] = True
-    dense: Annotated[bool, about("With high quality, remove the jitter that optical flow still shows.")] = True
-    wobble_s: Annotated[
-        float,
-        Meta(ge=0, le=5),
-        about(
-            "Time scale of the wobble correction.",
-            unit="s",
-            details="Faster local motion, such as rolling shutter, is removed; slower motion is kept as parallax. "
-            "0 keeps all local motion.",
-        ),
-    ] = 0.3
-    wobble_limit: Annotated[
-        float,
-        Meta(ge=0, le=0.2),
-        about(
-            "Largest wobble correction of a point, as a fraction of half the long side of the frame. "
-            "Unless you set it, fast wobble may exceed it. "
-            "--tripod may correct perspective by up to four times as much."
-        ),
-    ] = WOBBLE_LIMIT
-    auto_wobble_limit: Annotated[
-        bool,
-        about(
-            "Let fast, well-measured wobble exceed the default limit.",
-            details="Setting a wobble limit turns this off.",
-        ),
-    ] = True
-
-    @staticmethod
-    def with_implied(values: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Keep the two settings of the wobble limit consistent.
-
-        A given limit is hard, unless it is the default and comes with `auto_wobble_limit`.
-        """
-        if "wobble_limit" not in values:
-            return {**values, "wobble_limit": WOBBLE_LIMIT} if values.get("auto_wobble_limit") is True else values
-        if values["wobble_limit"] == WOBBLE_LIMIT:
-            return {"auto_wobble_limit": False, **values}
-        return {**values, "auto_wobble_limit": False}
-
-    @property
-    def is_wobble_limit_hard(self) -> bool:
-        """Whether `wobble_limit` also applies to fast wobble."""
-        return not self.auto_wobble_limit
-
-
-@_sets_implied
+@sets_implied
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PathConfig(Settings):
     """Settings of the smoothed camera path: smoothness, crop limit, borders and framing.
@@ -389,10 +298,22 @@ class PathConfig(Settings):
         return border
 
     @property
+    def borrowing_obstacle(self) -> Option | None:
+        """The option that rules out `max_borrow`, or None if there is none."""
+        obstacles = (
+            (self.frame == "expand", Option("--frame", "expand")),
+            (self.border == "fill", Option("--full-frame", True)),
+            (self.border not in (None, "crop"), Option("--border", self.border)),
+            (self.solver != LEAST_SQUARES, Option("--solver", self.solver)),
+            (self.model != "mesh", Option("--model", self.model)),
+            (self.lock_at_s is not None, Option("--lock-at")),
+        )
+        return next((obstacle for applies, obstacle in obstacles if applies), None)
+
+    @property
     def borrow_limit(self) -> float:
         """The `max_borrow` in effect. It is 0 unless the default solver crops with a mesh, and without `lock_at_s`."""
-        is_default_warp = self.solver == LEAST_SQUARES and self.model == "mesh" and self.lock_at_s is None
-        return self.max_borrow if is_default_warp and self.output_border == "crop" else 0.0
+        return self.max_borrow if self.borrowing_obstacle is None else 0.0
 
     @property
     def has_own_borrow_limit(self) -> bool:

@@ -198,6 +198,14 @@ def test_a_run_for_measuring_refuses_a_limit_and_has_a_plain_crop(options, video
     assert record(*words)["most_borrowed"] == record(*words, *PLAIN)["most_borrowed"] == 0
 
 
+def test_an_option_of_filled_borders_only_warns_with_a_crop(video, motion, record, tmp_path):
+    words = "solve", motion, "--video", video, "-o", tmp_path / "path.npz", "-y"
+    for option in (("--max-fill", "0.1"), ("--max-invented", "0.1")):
+        assert "ignored_setting" in note_kinds(record(*words, *option))
+        assert "ignored_setting" not in note_kinds(record(*words, *option, "--full-frame"))
+    assert "ignored_setting" in note_kinds(record("run", video, "--no-stretch", "-o", tmp_path / "out.mkv"))
+
+
 def test_live_video_and_spheres_accept_only_zero(video, cli, tmp_path):
     sphere = SAVED / "a7096bb" / "sphere.mp4"
     for words in (("live", video), ("run", sphere, "--end", "0.2", "--projection", "equirect")):
