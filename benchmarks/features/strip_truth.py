@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from stabilize.core import StablePath
-from stabilize.core.stable_path import without_bars
+from stabilize.core.stable_path import borrows, without_bars
 
 from .border_areas import INVENTED
 from .held_out import Bool, Float32, UInt8, beyond, source_map, write_lossless
@@ -77,7 +77,7 @@ def stabilised_samples(source: Path, folder: Path) -> Iterator[Sample]:
     kept = ":".join(f"i{side}-4*floor(i{side}*{MARGIN_FRACTION}/2)" for side in "wh")  # even margins
     cut = write_lossless(source, folder / "cut.mp4", FRAMES, f"crop={kept}", codec=FAST_LOSSLESS)
     path = solve_clip(cut)
-    if not getattr(path, "borrows", False):
+    if not borrows(path):
         return
     whole = write_lossless(source, folder / "whole.mp4", FRAMES, codec=FAST_LOSSLESS)
     with av.open(str(whole)) as container:

@@ -59,6 +59,11 @@ class StablePath(Protocol):
         """
 
 
+def borrows(path: StablePath) -> bool:
+    """Return whether a path is a crop that takes strips from neighbouring frames. Only a `SimilarityPath` can be."""
+    return bool(getattr(path, "borrows", False))
+
+
 def without_bars(path: StablePath) -> StablePath:
     """Return the path of a video that is cropped to its active area.
 

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from stabilize.core.stable_path import borrows
 from stabilize.errors import UsageError, file_errors
 from stabilize.files import check_distinct, check_target, write_bytes
 from stabilize.files.image_names import PLACEHOLDER
@@ -16,7 +17,6 @@ from stabilize.handover.gyroflow import gyroflow_files
 from stabilize.handover.placement import Fit
 from stabilize.notes import handover as handover_notes
 from stabilize.notes.messages import Message, Option
-from stabilize.path.measure import borrows
 from stabilize.pipeline.rules import require_analysis
 from stabilize.video.encode.sequence_writer import stale_image_warnings
 from stabilize.video.image_sequence import sequence_outputs

@@ -4,10 +4,11 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float, StablePath, UInt8
+from stabilize.core.stable_path import borrows
 from stabilize.inspection.drawing import BACKGROUND, RED, YELLOW, Rgb, draw_lines, tint
 from stabilize.inspection.layout import Key
 from stabilize.inspection.panel import BARS_KEY, Panel, PanelContext, PanelFrame
-from stabilize.path.measure import area_fractions, borrows
+from stabilize.path.measure import area_fractions
 from stabilize.path.whole_frame import active_area_field
 from stabilize.rendering.fill.mask import NEIGHBOURS, SYNTHETIC
 

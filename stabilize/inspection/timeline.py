@@ -12,12 +12,13 @@ from numpy.typing import NDArray
 
 from stabilize.charts.panels import COLOURS, GREY, Band, Events, Line, Mark, Panel, Spans
 from stabilize.core import Float, Motion, PairStatus
+from stabilize.core.stable_path import borrows
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.smoothing import true_runs
 from stabilize.inspection.sphere_angles import input_curves, log_curves, output_curves
 from stabilize.inspection.timeline_path import input_position, output_path, velocity
 from stabilize.inspection.timeline_weights import source_weights
-from stabilize.path.measure import SolvedPath, borrows
+from stabilize.path.measure import SolvedPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.reporting.displayed import EDGES, displayed_edge_crop
 from stabilize.reporting.holds import Holds

@@ -11,6 +11,7 @@ import numpy as np
 from stabilize.core import Float
 from stabilize.core.geometry import Projection
 from stabilize.core.gyro_sync import GyroSync
+from stabilize.core.stable_path import borrows
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.geometry.similarity import inverse, to_complex
 from stabilize.geometry.smoothing import high_pass, in_frames
@@ -22,7 +23,6 @@ from stabilize.path.measure import (
     SolvedPath,
     area_fractions,
     at_crop_limit,
-    borrows,
     in_output,
     measured_steps,
     path_intervals,
@@ -170,7 +170,7 @@ def evidence(  # noqa: PLR0917
     """
     filled, areas, cropped = path.filled, area_fractions(path), path.border == "crop"
     mean_filled, most_filled = min(float(filled.mean()), float(filled.max())), float(filled.max())
-    borrowed, most_borrowed = (mean_filled, most_filled) if borrows(path) else (0.0, 0.0)
+    borrowed, most_borrowed = (mean_filled, most_filled) if most_filled > 0 and borrows(path) else (0.0, 0.0)
     pairs, interval_s, parts = len(path.timeline) - 1, path.timeline.interval_s, steadied_parts(path)
     tracking = tracking or Tracking(np.ones(pairs, bool), support=support)
     runs = tracking.runs(parts, interval_s)

@@ -5,9 +5,10 @@ from typing import Any
 import numpy as np
 
 from stabilize.core import Float, Float32, FrameGeometry, StablePath
+from stabilize.core.stable_path import borrows
 from stabilize.geometry.smoothing import true_runs
 from stabilize.notes.gain import STEADY_SHAKE_PERCENT, Change, reduction_text
-from stabilize.path.measure import SolvedPath, borrows, cropping_ratio, shake_along, steadied_parts
+from stabilize.path.measure import SolvedPath, cropping_ratio, shake_along, steadied_parts
 from stabilize.path.whole_frame import active_area_field
 from stabilize.reporting.displayed import displayed_edge_crop, scene_motion
 from stabilize.reporting.evidence import Evidence
