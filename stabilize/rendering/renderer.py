@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from stabilize import kernels
 from stabilize.core import StablePath, Timeline
+from stabilize.core.stable_path import borrows
 from stabilize.errors import MotionError
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.parameters import SkipParameters
@@ -79,7 +80,7 @@ class FrameRenderer:
             *deprecation_warnings(config.fill_net),
         )
         """Complete when `frames` has ended."""
-        self._borrows = bool(getattr(self.path, "borrows", False))  # a plug-in's own kind of path never does
+        self._borrows = borrows(self.path)
         self.invented = InventedArea(self.path, borrows=self._borrows)
         """The invented area of the frames that were rendered so far."""
         self._config = config
@@ -219,7 +220,7 @@ class FrameRenderer:
         restores_stereo = config.restore == "nafssr"
         eye_config = replace(config, restore=None) if restores_stereo else config
         # Each eye has its own, because a composer caches data of its frames.
-        eyes = [_eye_composer(path, eye_config, borrows=self._borrows) for _ in range(2 if stereo else 1)]
+        eyes = [_eye_composer(path, eye_config, has_strips=self._borrows) for _ in range(2 if stereo else 1)]
         if stereo is None:
             eyes = [self._with_hold_mosaics(eyes[0])]
         if config.pin_overlays:
@@ -295,13 +296,13 @@ def _schedule(input_span: Span, output: MediaInfo, path: StablePath, config: Ren
     return schedule(output, path.timeline)
 
 
-def _eye_composer(path: StablePath, config: RenderConfig, *, borrows: bool) -> Composer:
+def _eye_composer(path: StablePath, config: RenderConfig, *, has_strips: bool) -> Composer:
     """Return the composer of one view. Optional steps are imported on demand, to keep the start of a run short."""
     composer = COMPOSERS[path.border]
-    if borrows:
+    if has_strips:
         from stabilize.rendering.strips.borrowing import borrowing_composer
 
-        composer = borrowing_composer()
+        composer = borrowing_composer(path.timeline.interval_s)
     # A network replaces the whole border, and that of an expanded canvas is too wide to stretch anything over it.
     if path.border == "fill" and (config.no_stretch or config.fill_net or max(path.margin) > 0):
         composer = filling_composer(stretches=False)

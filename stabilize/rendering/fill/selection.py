@@ -62,23 +62,26 @@ class Neighbour:
         return Neighbour(self.source, lambda: field or self.field, self.grid, self.nearness, mask)
 
 
-def find_candidates(
-    window: Window, slot: Slot, path: StablePath, own: Placement, reach_of: Callable[[float], FillReach] = fill_reach
-) -> list[Neighbour]:
-    """Return the neighbours within a reach of `geometry.fill_reach`, on the grid of `own`."""
-    index, interval_s = window.centre.index, path.timeline.interval_s
-    reach, near_frames = reach_of(interval_s), NEAR_FRAMES * rate_factor(interval_s)
+def sources_within(window: Window, reach: FillReach) -> list[SourceFrame]:
+    """Return the other frames of a window that lie within a reach of its centre, or in its mosaic."""
+    index = window.centre.index
     sources = (window.first_from(index + offset) for offset in reach.offsets(index))
+    return list({source.index: source for source in (*window.mosaic, *sources) if source.index != index}.values())
+
+
+def find_candidates(window: Window, slot: Slot, path: StablePath, own: Placement) -> list[Neighbour]:
+    """Return the neighbours within the `fill_reach`, on the grid of `own`."""
+    index, interval_s = window.centre.index, path.timeline.interval_s
+    reach, near_frames = fill_reach(interval_s), NEAR_FRAMES * rate_factor(interval_s)
     return [
         Neighbour(
             source,
-            partial(path.field, other, slot.time_s),
+            partial(path.field, source.index, slot.time_s),
             own.seen.shape,
-            math.exp(-min(abs(other - index), reach.before) / near_frames),
+            math.exp(-min(abs(source.index - index), reach.before) / near_frames),
             window.scene_mask(source),
         )
-        for other, source in {source.index: source for source in (*window.mosaic, *sources)}.items()
-        if other != index
+        for source in sources_within(window, reach)
     ]
 
 

@@ -115,8 +115,7 @@ def stretch_objects(
         return opacity
     conflict -= CHANGE_WEIGHT * _change_along_contours(source, roots, border, coverage.shape)
     weight = ramp(conflict, *CONFLICT_RAMP_LEVELS)
-    distance_px = np.maximum(STRIP_FRACTION * roots.depth_px, -roots.depth_px)  # a node inside the frame stays
-    shown_px = roots.inside(distance_px).clip(0, last_px)
+    shown_px = stretched_px(roots).clip(0, last_px)
     if allowed is not None:
         weight *= _sample(allowed, source, probes_px) * _sample(allowed, source, shown_px)
     if weight.max() > OPACITY_MIN:
@@ -124,6 +123,11 @@ def stretch_objects(
         opacity.ravel()[border] = weight
         warp_and_blend(source.frame, source_px.transpose(1, 2, 0), opacity, out, warp)
     return opacity
+
+
+def stretched_px(roots: Roots) -> Float32:
+    """Return the points (k, 2) of the frame that a stretched edge shows at some nodes. A node inside it stays."""
+    return roots.inside(np.maximum(STRIP_FRACTION * roots.depth_px, -roots.depth_px))
 
 
 def _change_along_contours(

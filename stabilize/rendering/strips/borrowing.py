@@ -5,7 +5,7 @@ continues is drawn out of the frame's own edge. Nothing is inpainted, and no pix
 its rim (`rim_lines`).
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Protocol, cast
@@ -13,35 +13,44 @@ from typing import Protocol, cast
 import cv2
 import numpy as np
 
-from stabilize.core import Float, Float32, StablePath
-from stabilize.geometry.fill_reach import strip_reach
+from stabilize.core import Float, Float32, StablePath, WarpField
+from stabilize.geometry.fill_reach import FillReach, strip_reach
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.rendering.compose import Composer
 from stabilize.rendering.fill.borders import overhang_px
 from stabilize.rendering.fill.contours import find_roots
-from stabilize.rendering.fill.layers import alignment_grid, locate_nodes, sample_overview
+from stabilize.rendering.fill.layers import alignment_grid, locate_nodes
 from stabilize.rendering.fill.lighting import add_levels
 from stabilize.rendering.fill.mask import WEIGHT_MIN
-from stabilize.rendering.fill.selection import Neighbour, find_candidates
-from stabilize.rendering.fill.stretch import STRIP_FRACTION
+from stabilize.rendering.fill.selection import sources_within
+from stabilize.rendering.fill.stretch import stretched_px
+from stabilize.rendering.frames.matching import SourceFrame
 from stabilize.rendering.frames.window import Window
 from stabilize.rendering.retiming.schedule import Slot
-from stabilize.rendering.strips.alignment import align_in_strip
-from stabilize.rendering.strips.strip import OVERHANG_MIN_PX, Strip, find_strips, usable_bounds_px, usable_depth_px
+from stabilize.rendering.strips.alignment import Neighbour, align_in_strip
+from stabilize.rendering.strips.strip import (
+    OVERHANG_MIN_PX,
+    TILE,
+    Strip,
+    between_lines,
+    depth_within,
+    find_strips,
+    sample_small,
+    usable_bounds_px,
+    usable_depth,
+)
 from stabilize.rendering.warp.backends import Warp
-from stabilize.rendering.warp.sampling import inside_image
-from stabilize.rendering.warp.tiles import OPACITY_MIN, nodes_to_pixels, warp_and_blend
+from stabilize.rendering.warp.tiles import OPACITY_MIN, warp_and_blend
 from stabilize.video.frame import Frame
 
-LAYERS_MAX = 4  # neighbours per strip
+LAYERS_MAX = 3  # neighbours per strip
 DISTANCE_COST = 0.015  # fraction of what is missing that a neighbour must cover in addition, per frame at 30 fps
-FADE_SCORE = 0.12  # lead of a neighbour over one from the other direction, below which the two are cross-faded
+FADE_SCORE = 0.2  # lead of a neighbour over one from the other direction, below which the two are cross-faded
 GAIN_MIN = 0.02  # fraction of the strip that another neighbour must cover
 OPAQUE_WEIGHT = 0.5  # below this total weight, the neighbours fade into the stretched edge
 LEVELS_MIN = 0.5  # A smaller correction of brightness or colour would be rounded away.
 SEAM_PX = 0.25  # The mask has a coarser grid than a strip, so it calls no pixel this near to the edge the frame's own.
-# Neighbours are chosen at these fractions of the list of missing nodes. Even steps could meet only one column.
-PROBES = np.arange(64) * (np.sqrt(5) - 1) / 2 % 1
+OPAQUE = np.ones((2, 2), np.float32)
 
 
 class BorrowingPath(Protocol):
@@ -53,21 +62,28 @@ class BorrowingPath(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class _Candidates:
-    """The m neighbours of an output frame."""
+    """The m neighbours of an output frame, for one of its strips."""
 
-    neighbours: list[Neighbour]
+    window: Window
+    sources: list[SourceFrame]
     costs: Float
-    """(m,) the `_cost` of each."""
-    locate: Callable[[Float32], Float]
-    """Maps points (k, 2) of `_in_output` to the pixels (m, k, 2) of all of them."""
+    """(m,) their `_costs`."""
+    knots_px: Float32
+    """(m, 2, 4, k) the strip's knots in each."""
+
+    def neighbour(self, position: int) -> Neighbour:
+        source = self.sources[position]
+        return Neighbour(source, self.knots_px[position], self.window.scene_mask(source))
 
 
-def borrowing_composer() -> Composer:
-    """Return the composer of a crop that borrows strips from neighbours."""
-    return Composer(borrow_strips, neighbours=strip_reach)
+def borrowing_composer(interval_s: float) -> Composer:
+    """Return the composer of a crop that borrows strips from neighbours, for frames that are `interval_s` apart."""
+    return Composer(partial(borrow_strips, interval_s), neighbours=strip_reach)
 
 
-def borrow_strips(window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp) -> Float32 | None:
+def borrow_strips(  # noqa: PLR0917
+    interval_s: float, window: Window, slot: Slot, path: StablePath, out: Frame, warp: Warp
+) -> Float32 | None:
     """Warp the source frame, and add what lies beyond it. See `compose.Composer`."""
     centre = window.centre
     field = path.field(centre.index, slot.time_s)
@@ -75,117 +91,122 @@ def borrow_strips(window: Window, slot: Slot, path: StablePath, out: Frame, warp
     if overhang_px(field, centre.frame.size).max() <= OVERHANG_MIN_PX:
         return None
     whole = locate_nodes(centre, field, alignment_grid(out.size))
-    neighbours = find_candidates(window, slot, path, whole, strip_reach)
-    candidates = _Candidates(
-        neighbours,
-        np.array([_cost(one.source.index - centre.index, path.timeline.interval_s) for one in neighbours]),
-        partial(cast(BorrowingPath, path).points_in_frames, [one.source.index for one in neighbours], slot.time_s),
-    )
     is_recorded = np.ones_like(whole.seen)
-    for strip in find_strips(whole, field, out.size):
+    for strip in find_strips(whole, out.size):
         target = out.region(strip.tile.y, strip.tile.x)
         borrowed = replace(target, planes=tuple(plane.copy() for plane in target.planes), buffer=None)
+        candidates = _find_candidates(strip, window, slot, cast(BorrowingPath, path), interval_s)
         opacity = _blend_neighbours(strip, candidates, borrowed, warp)
         if (stretched := (1 - opacity) * (strip.depth < 1)).max() > OPACITY_MIN:
             _stretch_edge(strip, stretched, borrowed, warp)
-        _copy_beyond_frame(strip, borrowed, target)
-        _mark_stretched(strip, stretched, is_recorded)
+            _mark_stretched(strip, stretched, is_recorded)
+        _copy_beyond_frame(strip, field, borrowed, target)
     # A linear function of the depth passes the mask's threshold at the frame's edge.
-    own_weight = WEIGHT_MIN + (usable_depth_px(whole) - SEAM_PX) / max(out.size)
-    return np.dstack([own_weight, np.maximum(is_recorded, own_weight >= WEIGHT_MIN)])
+    depth_px = depth_within(whole.source_px.transpose(2, 0, 1), usable_bounds_px(centre))
+    own_weight = WEIGHT_MIN + (depth_px - SEAM_PX) / max(out.size)
+    return np.array([own_weight, np.maximum(is_recorded, own_weight >= WEIGHT_MIN)]).transpose(1, 2, 0)
 
 
-def _cost(offset: int, interval_s: float) -> float:
-    """Return the fraction of a strip that a neighbour, `offset` frames later, must cover in addition to be chosen.
+def _find_candidates(strip: Strip, window: Window, slot: Slot, path: BorrowingPath, interval_s: float) -> _Candidates:
+    reach = strip_reach(interval_s)
+    sources = sources_within(window, reach)
+    indices, points = [source.index for source in sources], strip.knots.reshape(2, -1).T
+    in_frames = path.points_in_frames(indices, slot.time_s, points) if sources else np.empty((0, 2))
+    costs = _costs(np.subtract(indices, window.centre.index), reach) / rate_factor(interval_s)
+    return _Candidates(window, sources, costs, in_frames.mT.astype(np.float32).reshape(-1, *strip.knots.shape))
+
+
+def _costs(offsets: np.ndarray, reach: FillReach) -> Float:
+    """Return the fraction of a strip that neighbours, `offsets` frames later, must cover in addition at 30 fps.
 
     Later frames are held only a short way ahead. Their cost rises to that of the earliest frame, so they fade in.
     """
-    reach = strip_reach(interval_s)
-    entering = max(offset / reach.after, 0) ** 4 * (reach.before - reach.after)
-    return DISTANCE_COST * (abs(offset) + entering) / rate_factor(interval_s)
+    entering = np.maximum(offsets / reach.after, 0) ** 4 * (reach.before - reach.after)
+    return np.asarray(DISTANCE_COST * (np.abs(offsets) + entering))
 
 
 def _blend_neighbours(strip: Strip, candidates: _Candidates, out: Frame, warp: Warp) -> Float32:
-    """Blend neighbours into a strip's tile, each behind the earlier ones. Return their opacity (rows, cols)."""
-    weight, levels = np.zeros_like(strip.depth), np.zeros((len(strip.colours), *strip.depth.shape), np.float32)
-    for candidate, fraction in _chosen_neighbours(strip, candidates, weight):
-        aligned = align_in_strip(strip, strip.place(candidate.source, candidate.field, candidate.mask))
-        placement = aligned.placement
-        # It fades out within one sample, across its edge, but before any rim.
-        sample_px = placement.source.px_per_sample
-        seen = (usable_depth_px(placement, 1 + OPAQUE_WEIGHT * sample_px) / sample_px + OPAQUE_WEIGHT).clip(0, 1)
-        if candidate.mask is not None:
-            seen *= sample_overview(candidate.mask, placement)
-        new = fraction * (1 - weight) * seen * aligned.agreement
-        weight += new
-        opacity = np.divide(new, weight, out=np.zeros_like(new), where=weight > 0)
-        levels += opacity * (aligned.levels - levels)
-        warp_and_blend(placement.source.frame, placement.source_px, opacity * (strip.depth < 2), out, warp)
-    for channel, added in enumerate(levels):
-        if np.abs(added).max() > LEVELS_MIN:
-            add_levels(out, channel, added)
+    """Blend neighbours into a strip's tile, each behind the earlier ones. Return their opacity (across, along)."""
+    weight, levels = np.zeros_like(strip.depth), np.zeros((1 + len(strip.chroma), *strip.depth.shape), np.float32)
+    for chosen in _chosen_neighbours(strip, candidates, weight):
+        neighbours = list(map(candidates.neighbour, chosen))
+        for one, aligned, fraction in zip(neighbours, align_in_strip(strip, neighbours), chosen.values(), strict=True):
+            is_first = not weight.any()
+            seen = _visibility(one, between_lines(aligned.tile_px, len(weight)))
+            new = (1 - weight) * seen * (fraction * aligned.agreement)
+            weight += new
+            opacity = new / np.maximum(weight, 1e-9)
+            levels += opacity * (aligned.levels[:, None] - levels)
+            # What follows covers the first layer where it has no weight, and a coarse grid blends much faster.
+            share = OPAQUE if is_first else strip.turned(opacity)
+            warp_and_blend(one.source.frame, strip.turned(aligned.tile_px), share, out, warp)
+    for channel in np.flatnonzero(np.abs(levels).max(axis=(1, 2)) > LEVELS_MIN).tolist():
+        add_levels(out, channel, np.ascontiguousarray(strip.turned(levels[channel])))
     return np.asarray(np.minimum(weight / OPAQUE_WEIGHT, 1), np.float32)
 
 
-def _chosen_neighbours(strip: Strip, candidates: _Candidates, weight: Float32) -> Iterator[tuple[Neighbour, float]]:
-    """Yield neighbours, each with the fraction of the missing weight that it may take.
+def _visibility(neighbour: Neighbour, nodes_px: Float32) -> Float32:
+    """Return from 0 to 1 how far a neighbour shows nodes (2, rows, n)."""
+    source = neighbour.source
+    # It fades out within one sample, across its edge, but before any rim.
+    depth = usable_depth(source, nodes_px, 1 + OPAQUE_WEIGHT * source.px_per_sample)
+    seen = np.minimum(np.maximum(depth + OPAQUE_WEIGHT, 0), 1)
+    return seen if neighbour.mask is None else seen * sample_small(source, neighbour.mask, nodes_px)
 
-    The caller adds each to the `weight` (rows, cols) before the next. The first one is cross-faded with a close rival
-    from the other direction in time, because a sudden change from an earlier frame to a later one would flicker.
+
+def _chosen_neighbours(strip: Strip, candidates: _Candidates, weight: Float32) -> Iterator[dict[int, float]]:
+    """Yield one or two positions in `candidates` at a time, with the fraction of the missing weight that each may take.
+
+    The caller adds them to the `weight` (across, along) before the next. The first one is cross-faded with a close
+    rival from the other direction in time, because a sudden change from an earlier frame to a later one would flicker.
     """
-    neighbours, is_beyond = candidates.neighbours, strip.depth < 0
-    is_later = np.array([one.source.index > strip.own.source.index for one in neighbours])
+    (width, height), is_beyond = strip.source.frame.size, strip.depth < 0
+    inside_px = depth_within(candidates.knots_px[:, :, TILE].swapaxes(0, 1), ((0, 0), (width - 1, height - 1)))
+    covers = between_lines(inside_px, len(weight)) >= 0
+    is_later = np.array([source.index > strip.source.index for source in candidates.sources])
     least_nodes, costs = max(GAIN_MIN * np.count_nonzero(is_beyond), 1), candidates.costs.copy()
-    for layer in range(LAYERS_MAX if neighbours else 0):
-        missing = np.argwhere(is_beyond & (weight < OPAQUE_WEIGHT))
-        if len(missing) < least_nodes:
+    for layer in range(LAYERS_MAX if candidates.sources else 0):
+        is_missing = is_beyond & (weight < OPAQUE_WEIGHT)
+        if (missing := np.count_nonzero(is_missing)) < least_nodes:
             return
-        probes = _in_output(strip, missing[(PROBES * len(missing)).astype(int)])
-        covered = inside_image(candidates.locate(probes).astype(np.float32), strip.own.source.frame.size, 0).mean(
-            axis=1
-        )
-        scores = np.where(covered * len(missing) >= least_nodes, covered - costs, -np.inf)
+        covered = np.array([np.count_nonzero(one) for one in covers & is_missing])
+        scores = np.where(covered >= least_nodes, covered / missing - costs, -np.inf)
         best = int(scores.argmax())
         if scores[best] == -np.inf:
             return
         rival_scores = np.where(is_later != is_later[best], scores, -np.inf)
         lead = 1 if layer else min(float(scores[best] - rival_scores.max()) / FADE_SCORE, 1)
         chosen = {best: 1.0} if lead == 1 else {best: (1 + lead) / 2, int(rival_scores.argmax()): 1.0}
-        for position, fraction in chosen.items():
-            costs[position] = np.inf
-            yield neighbours[position], fraction
-
-
-def _in_output(strip: Strip, nodes: np.ndarray) -> Float32:
-    """Convert a strip's nodes (k, 2), as row and column, to fractions (k, 2) of the output's width and height."""
-    tile = strip.tile
-    start, stop = np.array([[tile.x.start, tile.y.start], [tile.x.stop, tile.y.stop]]) / tile.size
-    return np.asarray(start + (nodes / np.subtract(strip.depth.shape, 1))[:, ::-1] * (stop - start), np.float32)
+        costs[list(chosen)] = np.inf
+        yield chosen
 
 
 def _stretch_edge(strip: Strip, opacity: Float32, out: Frame, warp: Warp) -> None:
-    """Draw the frame's outermost pixels out along its contours, with an opacity (rows, cols), over a strip's tile."""
-    source, source_px = strip.own.source, strip.own.source_px
+    """Draw the frame's outermost pixels out along its contours, with an opacity (across, along), over a tile."""
+    source, source_px = strip.source, strip.turned(strip.own_px)
     roots = find_roots(source, source_px.reshape(-1, 2), np.ones_like(source.overview))
-    distance_px = np.maximum(STRIP_FRACTION * roots.depth_px, -roots.depth_px)  # a node inside the frame stays
-    shown_px = roots.inside(distance_px).clip(*usable_bounds_px(source))
-    warp_and_blend(source.frame, shown_px.reshape(source_px.shape), opacity, out, warp)
+    shown_px = stretched_px(roots).clip(*np.array(usable_bounds_px(source), np.float32))
+    warp_and_blend(source.frame, shown_px.reshape(source_px.shape), strip.turned(opacity), out, warp)
 
 
-def _copy_beyond_frame(strip: Strip, borrowed: Frame, target: Frame) -> None:
+def _copy_beyond_frame(strip: Strip, field: WarpField, borrowed: Frame, target: Frame) -> None:
     """Copy those samples of a strip's tile that cover no pixel of the frame itself."""
     # The positions are interpolated, and not the depth, which would round off the frame's corners.
-    x, y = nodes_to_pixels(strip.own.source_px, target.size).transpose(2, 0, 1)
-    (left, top), (right, bottom) = usable_bounds_px(strip.own.source)
-    is_beyond = (x < left) | (x > right) | (y < top) | (y > bottom)
+    x, y = strip.tile.at_samples(field.source_px, target.planes[0]).transpose(2, 0, 1)
+    (left, top), (right, bottom) = usable_bounds_px(strip.source)
+    masks = {(1, 1): ((x < left) | (x > right) | (y < top) | (y > bottom)).view(np.uint8)}  # by the subsampling
     for layout, plane, other in zip(target.layout.planes, target.planes, borrowed.planes, strict=True):
-        down, across = 1 << layout.height_shift, 1 << layout.width_shift
-        wholly = cv2.erode(is_beyond.view(np.uint8), np.ones((down, across), np.uint8), anchor=(0, 0))
-        cv2.copyTo(other, np.ascontiguousarray(wholly[::down, ::across]), plane)
+        down, across = block = 1 << layout.height_shift, 1 << layout.width_shift
+        if block not in masks:
+            wholly = cv2.erode(masks[1, 1], np.ones(block, np.uint8), anchor=(0, 0))
+            masks[block] = np.ascontiguousarray(wholly[::down, ::across])
+        cv2.copyTo(other, masks[block], plane)
 
 
 def _mark_stretched(strip: Strip, stretched: Float32, is_recorded: Float32) -> None:
     """Clear the nodes (rows, cols) of the whole output that are nearest to a mostly stretched node of a strip."""
-    fractions = _in_output(strip, np.argwhere((stretched > 0.5) & (strip.depth < 0)))
-    cols, rows = np.rint(fractions * np.subtract(is_recorded.shape[::-1], 1)).astype(int).T
+    is_stretched = strip.turned(stretched * (strip.depth < 0)) > 0.5
+    in_tile = np.argwhere(is_stretched) / np.subtract(is_stretched.shape, 1)
+    start, stop = strip.knots[::-1, 0, 0], strip.knots[::-1, 1, -1]
+    rows, cols = np.rint((start + in_tile * (stop - start)) * np.subtract(is_recorded.shape, 1)).astype(int).T
     is_recorded[rows, cols] = 0

@@ -12,9 +12,10 @@ from stabilize.rendering.strips.borrowing import borrowing_composer
 from stabilize.rendering.warp.backends import open_backend
 from stabilize.settings import RenderConfig
 from stabilize.video.pixel_formats import LAYOUTS
-from tests.stabilize.rendering.rendering_scene import HEIGHT, WIDTH, YUV, ShiftPath, filmed, picture, world
+from tests.stabilize.rendering.rendering_scene import BASE, HEIGHT, TICKS, WIDTH, YUV, ShiftPath, filmed, picture, world
 
 JOLTED = 2  # the frame in which the camera is off
+BORROWING = borrowing_composer(float(TICKS * BASE))
 
 
 def jolt(shift, shots=(slice(0, 5),)):
@@ -24,13 +25,13 @@ def jolt(shift, shots=(slice(0, 5),)):
     return ShiftPath(camera, np.zeros((5, 2)), shots)
 
 
-def render(path, *, layout=YUV, others=world, composer=None, workers=1):
-    """Return the jolted output frame and its mask. The other frames show the world `others`."""
+def render(path, *, layout=YUV, shown=world, others=world, composer=None, workers=1):
+    """Return the jolted output frame and its mask. It shows the world `shown`, and the other frames `others`."""
     sources, masks = [], {}
     for index, shift in enumerate(path.camera.tolist()):
-        frame = picture(tuple(shift), 10 * index, layout, shown=world if index == JOLTED else others)
+        frame = picture(tuple(shift), 10 * index, layout, shown=shown if index == JOLTED else others)
         sources.append(SourceFrame(index, path.timeline.time_at(index), frame))
-    composer, warp = with_masks(composer or borrowing_composer(), masks), open_backend(RenderConfig(), "left")
+    composer, warp = with_masks(composer or BORROWING, masks), open_backend(RenderConfig(), "left")
     out = list(output_frames(sources, path, warp, composer, workers=workers))[JOLTED]
     return out, masks[out.pts].planes[0]
 
@@ -86,7 +87,7 @@ def test_no_pixel_in_the_corner_of_a_large_frame_changes(shift):
     sources = [SourceFrame(index, path.timeline.time_at(index), frame) for index, frame in enumerate(frames)]
     borrowed, plain = (
         list(output_frames(sources, path, open_backend(RenderConfig(), "left"), composer))[JOLTED].planes[0]
-        for composer in (borrowing_composer(), COMPOSERS["crop"])
+        for composer in (BORROWING, COMPOSERS["crop"])
     )
     y, x = np.indices((height, width)) - np.reshape(shift[::-1], (2, 1, 1))
     is_inside = (x >= 0) & (x < width) & (y >= 0) & (y < height)
@@ -101,6 +102,20 @@ def test_another_scene_is_rejected_for_the_stretched_edge():
     out, mask = render(jolt((6, 0)), others=stripes)
     assert largest_error(out) < 0.2  # a stripe would be off by more
     assert (mask[:, :4] == SYNTHETIC).all()
+
+
+def test_a_neighbour_that_differs_less_than_the_stretched_edge_would_is_kept():
+    def railings(contrast):
+        return lambda x, y: world(0, y) + contrast * np.sin(x)
+
+    _, mask = render(jolt((6, 0)), shown=railings(0.35), others=railings(0.1))
+    assert (mask[:, :6] == NEIGHBOURS).all()
+
+
+def test_the_corner_between_two_wide_strips_is_borrowed():
+    out, mask = render(jolt((16, 16)))
+    assert (mask[:16, :16] == NEIGHBOURS).all()
+    assert largest_error(out) < 0.03
 
 
 def test_nothing_comes_from_across_a_cut():
@@ -121,5 +136,5 @@ def test_a_dark_rim_does_not_become_a_line_across_the_output(lines):
     sources = filmed(path)
     for source in sources:
         source.frame.planes[0][:lines] = 0
-    out = list(output_frames(sources, path, open_backend(RenderConfig(), "left"), borrowing_composer()))[JOLTED]
+    out = list(output_frames(sources, path, open_backend(RenderConfig(), "left"), BORROWING))[JOLTED]
     assert largest_error(out) < 0.025
