@@ -30,8 +30,9 @@ from stabilize.rendering.strips.strip import (
     usable_depth,
 )
 
-POOLS = 4, 2, 1  # the scale of the blur in each step, which finds a shift of up to about 1.5 times that
+POOLS = 4, 2, 1, 1, 1  # the scale of the blur in each step, which finds a shift of up to about 1.5 times that
 BLUR_PER_POOL = 0.75  # its standard deviation
+SETTLED_NODES = 0.4  # A step at the finest scale that shifts no knot further is the last.
 KNOT_LIMITS = np.array([8.0, 8.0, np.inf])  # A neighbour that seems to be shifted by more shows something else.
 BAND_NODES = 6.0  # depth at which a node's weight has fallen to 1/e, since it is the seam that must fit
 OUTLIER_LEVELS = 12.0  # difference in 8-bit levels that halves a node's weight
@@ -76,7 +77,7 @@ class Alignment:
 
 
 def align_in_strip(strip: Strip, neighbours: Sequence[Neighbour]) -> list[Alignment]:
-    """Align m neighbours to a strip's frame. They share the calls, but do not affect each other."""
+    """Align m neighbours to a strip's frame. Each has its own fit, and they share the calls."""
     own, sources = strip.luma, [one.source for one in neighbours]
     rows, cols = own.shape
     knots_px = np.array([one.knots_px for one in neighbours])
@@ -91,20 +92,25 @@ def align_in_strip(strip: Strip, neighbours: Sequence[Neighbour]) -> list[Alignm
     terms[:, 2] = 1
     terms[:, :3] *= valid[:, None]
     knots = np.zeros((len(sources), knots_px.shape[-1], 3), np.float32)
-    to_nodes, brightening = interpolation(knots.shape[1], cols), np.zeros((1, 1, 1), np.float32)
-    for pool in (*POOLS, None):
-        shown = np.array([sample_small(one, one.overview, px) for one, px in zip(sources, band_px, strict=True)])
-        difference = np.multiply(shown + brightening - own, valid, out=terms[:, 3])
-        if pool is not None:
-            knots = _step(knots, terms, pool)
-            at_nodes = knots.mT @ to_nodes
-            band_px, brightening = placed_px + (px_per_node @ at_nodes[:, :2])[:, :, None], at_nodes[:, 2:]
+    difference = np.multiply(_luma(sources, band_px) - own, valid, out=terms[:, 3])
+    for pool in POOLS:
+        before, knots = knots, _step(knots, terms, pool)
+        at_nodes = knots.mT @ interpolation(knots.shape[1], cols)
+        band_px, brightening = placed_px + (px_per_node @ at_nodes[:, :2])[:, :, None], at_nodes[:, 2:]
+        np.multiply(_luma(sources, band_px) + brightening - own, valid, out=difference)
+        if pool == 1 and np.abs(knots - before)[..., :2].max() < SETTLED_NODES:
+            break
 
-    chroma = strip.chroma - [sample_chroma(one, px[:, SEAM]) for one, px in zip(sources, band_px, strict=True)]
-    tint, agreement = _compare(strip, difference[:, None, SEAM], chroma, valid[:, None, SEAM])
+    chroma = np.array([sample_chroma(one, px[:, SEAM]) for one, px in zip(sources, band_px, strict=True)], np.float32)
+    tint, agreement = _compare(strip, difference[:, None, SEAM], strip.chroma - chroma, valid[:, None, SEAM])
     levels = np.concatenate([brightening, tint - tint.clip(-TINT_NOISE_LEVELS, TINT_NOISE_LEVELS)], axis=1)
     tile_px = knots_px[:, :, TILE] + (px_per_node @ knots.mT[:, :2])[:, :, None]
     return list(map(Alignment, tile_px, levels, agreement, strict=True))
+
+
+def _luma(sources: Sequence[SourceFrame], band_px: Float32) -> Float32:
+    """Return the luma (m, rows, n) of m frames at their positions (m, 2, rows, n)."""
+    return np.array([sample_small(one, one.overview, px) for one, px in zip(sources, band_px, strict=True)])
 
 
 def _is_comparable(strip: Strip, neighbour: Neighbour, band_px: Float32) -> np.ndarray:
@@ -150,7 +156,7 @@ def _mean_along(values: Float32, weight: Float32, sigma: float) -> Float32:
 
 
 def _filter_along(values: Float32, taps: Float32) -> Float32:
-    return np.asarray(cv2.filter2D(values.reshape(-1, values.shape[-1]), -1, taps)).reshape(values.shape)
+    return np.asarray(cv2.filter2D(values.reshape(-1, values.shape[-1]), -1, taps), np.float32).reshape(values.shape)
 
 
 @lru_cache
@@ -192,4 +198,4 @@ def _pooling(pool: int) -> tuple[Float32, Float32]:
     depths = BAND_DEPTHS[1 + pool // 2 :: pool]
     distances = (depths[:, None] - BAND_DEPTHS) / (BLUR_PER_POOL * pool)
     to_rows = np.exp(-0.5 * distances**2).round(3)  # denormal numbers would be slow
-    return to_rows / to_rows.sum(axis=1, keepdims=True), pool * _nearness(depths)[:, None]
+    return np.asarray(to_rows / to_rows.sum(axis=1, keepdims=True), np.float32), pool * _nearness(depths)[:, None]

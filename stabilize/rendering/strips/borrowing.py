@@ -135,7 +135,7 @@ def _blend_neighbours(strip: Strip, candidates: _Candidates, out: Frame, warp: W
             seen = _visibility(one, between_lines(aligned.tile_px, len(weight)))
             new = (1 - weight) * seen * (fraction * aligned.agreement)
             weight += new
-            opacity = new / np.maximum(weight, 1e-9)
+            opacity = np.asarray(new / np.maximum(weight, 1e-9), np.float32)
             levels += opacity * (aligned.levels[:, None] - levels)
             # What follows covers the first layer where it has no weight, and a coarse grid blends much faster.
             share = OPAQUE if is_first else strip.turned(opacity)
@@ -150,7 +150,7 @@ def _visibility(neighbour: Neighbour, nodes_px: Float32) -> Float32:
     source = neighbour.source
     # It fades out within one sample, across its edge, but before any rim.
     depth = usable_depth(source, nodes_px, 1 + OPAQUE_WEIGHT * source.px_per_sample)
-    seen = np.minimum(np.maximum(depth + OPAQUE_WEIGHT, 0), 1)
+    seen: Float32 = np.minimum(np.maximum(depth + OPAQUE_WEIGHT, 0), 1)
     return seen if neighbour.mask is None else seen * sample_small(source, neighbour.mask, nodes_px)
 
 

@@ -59,7 +59,7 @@ class Strip:
 def interpolation(knots: int, nodes: int) -> Float32:
     """Return the matrix (knots, nodes) that interpolates linearly between two grids with the same ends."""
     distance = np.linspace(0, knots - 1, nodes) - np.arange(knots)[:, None]
-    return np.maximum(1 - np.abs(distance), 0).astype(np.float32)
+    return np.asarray(np.maximum(1 - np.abs(distance), 0), np.float32)
 
 
 def between_lines(values: Float32, rows: int) -> Float32:
@@ -86,7 +86,7 @@ def depth_within(points_px: Float32, bounds_px: Bounds) -> Float32:
 
 def usable_depth(source: SourceFrame, points_px: Float32, clearance_px: float = 1.0) -> Float32:
     """Return how far points (2, ...) lie within the `usable_bounds_px` of a frame, in samples of its overview."""
-    return depth_within(points_px, usable_bounds_px(source, clearance_px)) / source.px_per_sample
+    return depth_within(points_px, usable_bounds_px(source, clearance_px)) / np.float32(source.px_per_sample)
 
 
 def sample_small(source: SourceFrame, small: Float32, points_px: Float32) -> Float32:
@@ -97,7 +97,8 @@ def sample_small(source: SourceFrame, small: Float32, points_px: Float32) -> Flo
 
 def sample_chroma(source: SourceFrame, points_px: Float32) -> Float32:
     """Return a frame's chroma (channels, rows, n) at points (2, rows, n), in 8-bit levels. A gray frame has none."""
-    frame, channels = source.frame, []
+    frame = source.frame
+    channels: list[cv2.typing.MatLike] = []
     for layout, plane in zip(frame.layout.planes[1:3], frame.planes[1:3], strict=True):
         x, y = points_px[0] * 0.5**layout.width_shift, points_px[1] * 0.5**layout.height_shift
         channels.extend(cv2.split(cv2.remap(plane, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)))
