@@ -49,8 +49,8 @@ class SolverInput:
     """Where the crop has to be to show the subject, or to centre it."""
     error: Float | None = None
     """(n-1,) standard error of each step; infinite where the step is unknown. None means that all are exact."""
-    requested_shift: Float | None = None
-    """(n,) length of what `--stabilize-on subject` has added to the step after each frame."""
+    followed_shift: Float | None = None
+    """(n-1, 4) what following a subject has added to each step; None if none is followed."""
     parameters: PathParameters = DEFAULT_PARAMETERS
     """The tunable thresholds."""
     coverage: Coverage | None = None
@@ -74,7 +74,7 @@ def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathPara
     if not config.tripod:  # A locked view has to undo every roll.
         panning = without_pan_roll(panning, parameters=parameters.pan_roll)
     blended = with_subject(panning, config, parameters=parameters.subject)
-    added_shift = np.append(np.linalg.norm(blended.step - panning.step, axis=1), 0)
+    followed_shift = None if blended is panning else blended.step - panning.step
     output_margin = window_margin(camera.geometry, config.width_over_height)
     framing = framing_of(camera, config, output_margin, blended.step, parameters=parameters.framing)
     if framing is not None and any(output_margin):
@@ -88,7 +88,7 @@ def solver_input(camera: CameraPath, config: PathConfig, *, parameters: PathPara
         output_margin=output_margin,
         room=room_of(camera, config, output_margin, parameters.objective),
         framing=framing,
-        requested_shift=added_shift if config.steady == "subject" else None,
+        followed_shift=followed_shift,
         parameters=parameters,
     )
 

@@ -75,8 +75,13 @@ class Objective:
 
         camera_velocity = self.camera_motion(np.tile(IDENTITY, (len(requested), 1)))[:, ROLL:] / self._spans_s[0]
         shake = squared_shake(camera_velocity, self._interval_s, parameters)
-        if data.requested_shift is not None:  # The user wants it removed, even if it is a deliberate move.
-            shake += (data.requested_shift[frames] / self._interval_s) ** 2
+        if data.followed_shift is not None:
+            followed_shift = data.followed_shift[frames.start : frames.stop - 1]
+            if data.config.steady == "subject":  # The user wants it removed, even if it is a deliberate move.
+                shake += (np.append(np.linalg.norm(followed_shift, axis=1), 0) / self._interval_s) ** 2
+            else:  # A subject's own motion justifies no more crop than the camera's shake does.
+                scene_velocity = camera_velocity - followed_shift[:, 1:] / self._spans_s[0]
+                shake = np.minimum(shake, squared_shake(scene_velocity, self._interval_s, parameters))
         expected_size = self._justified_correction(shake) + self._mean(requested, parameters.long_sigma_s)
         # Shake in x and y justifies no tilt, which viewers see against every vertical line. The shake of a single
         # axis is about half of that of all three.

@@ -43,6 +43,8 @@ class ObjectiveParameters:
     """Window of the correction, and a second one of the acceleration, without which changes of speed are abrupt."""
     shake_radius_s: float = 1.35
     """Time before and after a frame in which a deliberate move has at most one peak of velocity."""
+    reversal_distances: tuple[float, float] = (0.4, 0.8)
+    """Distances out and back between which sway becomes a pan that reverses. The default crop has room for 0.4."""
     jolt_weight: float = 0.12
     """Weight of the squared speed of jolts in the camera's shake. They are fast, but do not travel far."""
     shake_time_s: float = 1.65

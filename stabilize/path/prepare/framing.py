@@ -1,6 +1,7 @@
 """Keep a subject inside the output window, and place that window for `--aspect` and `--center`.
 
-Every window must contain a *box*: the subject's head, and its body on the sides where the input shows all of it.
+Every window must contain a *box*: the subject's head and body. Where the body touches the frame's edge, the box ends
+as close to that edge as a window without sway can come, so it moves the crop to the other side but costs no steadiness.
 Without a subject, it is the focus (`CameraPath.focus`), or else a narrow window stays near the centre. The box gives a
 corridor for the window's pose, within which the solver smooths freely. Leaving the corridor has an exact penalty
 instead of a constraint, so there is always a solution. The box moves without a new jerk, and leaves the room that the
@@ -42,7 +43,7 @@ from stabilize.path.crop_solver.room import room_of
 from stabilize.path.measure import SolvedPath
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.path.prepare.acceleration_limit import allowed_acceleration, limit_acceleration
-from stabilize.path.prepare.head import head_boxes
+from stabilize.path.prepare.head import head_boxes, touched_edges
 from stabilize.path.prepare.parameters import FramingParameters
 from stabilize.path.shake import PERCENT_PER_UNIT
 from stabilize.path.similarity import SimilarityPath
@@ -83,6 +84,8 @@ class _Target:
     """(n, 2) smoothed centre of the part that has to be in view."""
     half: Float
     """(n, 2) half size of that part."""
+    touches: Float
+    """(2, n, 2) its `touched_edges`."""
 
 
 def framing_of(
@@ -151,10 +154,12 @@ def _target(camera: CameraPath, shot: slice, window: Margin, parameters: Framing
         return None
     boxes, moved = np.zeros((3, len(seen), 2)), np.zeros(len(seen) - 1, np.complex128)
     body, head, half = boxes
+    touches = np.zeros((2, len(seen), 2))
     if subject is not None and has_subject.any():
         with_body = window[0] >= 0, window[1] >= 0  # A narrowed window has no room for it.
         boxes[0] = subject.centre[shot]
         boxes[1:] = head_boxes(subject, camera.geometry, shot, with_body, parameters=parameters.head)
+        touches = touched_edges(subject, shot, parameters=parameters.head)
         moved = np.where(subject.weight[pairs] > 0, displacement_at(subject.step[pairs], head[:-1]), 0)
     if camera.focus is not None and has_focus.any():
         focus = camera.focus[shot][has_focus]
@@ -174,7 +179,7 @@ def _target(camera: CameraPath, shot: slice, window: Margin, parameters: Framing
         _held(has_subject, parameters.subject_hold_s, interval_s), _held(has_focus, parameters.focus_hold_s, interval_s)
     )
     presence = gaussian_mean(held, in_frames(parameters.fade_sigma_s, interval_s)).clip(0, 1)
-    return _Target(presence, np.where(has_focus[:, None], head, body), head, half)
+    return _Target(presence, np.where(has_focus[:, None], head, body), head, half, touches)
 
 
 def _held(seen: NDArray[np.bool_], reach_s: float, interval_s: float) -> Float:
@@ -207,10 +212,29 @@ def _kept_box(
     corners *= target.presence[:, None]
     if any(window):  # Such a window has to keep up with the subject.
         return np.asarray(corners)
+    corners = _extended_to_edges(corners, target, track[:, :2], camera, parameters)
     # Any other has room for the subject's own bounce, which would be a vibration of the scene.
     corners *= _staying(target.head, interval_s, parameters)
     bounce_sigma = in_frames(parameters.bounce_sigma_s, interval_s)
     return np.array([shift + mirrored_mean(corner - shift, bounce_sigma) for corner in corners])
+
+
+def _extended_to_edges(
+    corners: Float, target: _Target, track: Float, camera: CameraPath, parameters: FramingParameters
+) -> Float:
+    """Extend a box (2, n, 2) towards the edges that the target touches, leaving room for the sway of a track (n, 2)."""
+    interval_s = camera.timeline.interval_s
+    sigma = in_frames(parameters.size_sigma_s, interval_s)
+    length = 2 * round(in_frames(parameters.vibration_reach_s, interval_s)) + 1
+    sway = track - local_line(track, in_frames(parameters.sway_sigma_s, interval_s))
+    for_sway = mirrored_mean(running_maximum(np.abs(sway), length), sigma)
+    reach = half_span(camera.geometry) - parameters.wobble_room - for_sway
+    extended = []
+    for outward, corner, touches in zip((-1, 1), corners, target.touches, strict=True):
+        missing = (reach + outward * (sway - corner)).clip(min=0)
+        weight = mirrored_mean(running_maximum(touches, 2 * round(sigma) + 1), sigma)
+        extended.append(corner + outward * weight * missing)
+    return np.array(extended)
 
 
 def _without_jerks(position: Float, step: Float, interval_s: float, parameters: FramingParameters) -> Float:

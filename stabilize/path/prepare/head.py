@@ -47,6 +47,20 @@ def head_boxes(
     return subject_centre + offset, np.abs(signed_half_size)
 
 
+def touched_edges(subject: Subject, shot: slice, *, parameters: HeadParameters) -> Float:
+    """Return 1 (2, n, 2) where the silhouette reaches the lower or the upper end of x or y in the stored frame."""
+    touched = np.zeros((2, shot.stop - shot.start, 2))
+    if subject.cover is None:
+        return touched
+    cover, is_present = subject.cover[shot], subject.share[shot] > 0
+    for chunk in spool.chunks(len(cover), cover):
+        level = np.maximum(parameters.silhouette_level * cover[chunk].max(axis=(1, 2)), 1)
+        for axis in (0, 1):
+            outermost = cover[chunk].max(axis=1 + axis)[:, [0, -1]].T
+            touched[:, chunk, axis] = (outermost >= level) & is_present[chunk]
+    return touched
+
+
 def _upright_boxes(
     subject: Subject, shot: slice, quarter_turns: int, with_body: tuple[bool, ...], parameters: HeadParameters
 ) -> Float:

@@ -131,11 +131,13 @@ class FramingParameters:
     """Motion faster than this Gaussian window is vibration. The room to remove it is kept even beside a head."""
     vibration_reach_s: float = 2.0
     """Time before and after a vibration in which that room is kept, because the crop's scale changes slowly."""
+    sway_sigma_s: float = 1.0
+    """Motion faster than this Gaussian window is sway. The room to remove it is kept beside a body at the edge."""
     bounce_sigma_s: float = 0.3
     """Window that smooths the box, unless the output is reframed. The padding has room for faster motion."""
     box_weight: float = 30.0
     """Weight of the distance by which the box leaves the window."""
-    box_softness: float = 0.03
+    box_softness: float = 0.01
     """Distance below which that cost is quadratic, so that it sets in without a jerk."""
     wobble_room: float = 0.01
     """Further room at the frame's edge, which the correction of wobble needs."""

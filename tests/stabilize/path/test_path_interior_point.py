@@ -12,8 +12,8 @@ from stabilize.geometry.similarity import compose, inverse, to_complex
 from stabilize.path.crop_solver.inputs import solver_input
 from stabilize.path.crop_solver.interior_point import Constraints, minimise
 from stabilize.path.crop_solver.objective import Objective
-from stabilize.path.crop_solver.shake_level import excess_variation
-from stabilize.path.parameters import PathParameters
+from stabilize.path.crop_solver.shake_level import excess_variation, squared_shake
+from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
 from stabilize.settings import PathConfig
 from tests.stabilize.path.quadratic_programme import random_programme
 from tests.stabilize.path.shaking_camera import camera_of, shaky_steps
@@ -65,6 +65,13 @@ def test_only_a_velocity_with_several_peaks_counts_as_shake():
     assert np.abs(excess_variation(moves, 30)).max() < 1e-9
     # Three periods vary by 12, of which one peak explains 2 to 4.
     assert excess_variation(np.sin(phase)[:, None], 30)[30:-30] == pytest.approx(9, abs=1.4)
+
+
+@pytest.mark.parametrize(("distance", "is_shake"), [(0.2, True), (1.0, False)])
+def test_a_move_out_and_back_is_shake_only_if_a_crop_could_remove_it(distance, is_shake):
+    position = distance * np.sin(np.pi * (np.arange(150) / 75 - 0.5).clip(0, 1)) ** 2
+    shake = squared_shake(30 * np.diff(position)[:, None], 1 / 30, DEFAULT_PARAMETERS.objective)
+    assert np.sqrt(shake.max()) > distance / 2 if is_shake else np.sqrt(shake.max()) < 1e-6
 
 
 def test_similarities_form_a_group() -> None:

@@ -40,6 +40,27 @@ def test_a_body_that_the_input_shows_whole_stays_whole():
     assert filmed_person.whole_fraction(shot.body, stabilize.solve(motion)) >= 0.95
 
 
+def standing(background, person, rows):
+    """A figure that covers four of 16 columns in some of 9 rows."""
+    camera, cover = filmed(background, person, 0.2), np.zeros((FRAMES, 9, 16), np.uint8)
+    cover[:, rows, 6:10] = 255
+    return replace(camera, subject=replace(camera.subject, cover=cover))
+
+
+def test_feet_in_the_last_row_of_cells_are_kept_while_there_is_room_above():
+    hand = sway(0.08, 0.8) * (1, 0.05)
+    path = solve_path(standing(hand, hand, slice(3, None)), PathConfig())
+    _, _, top, bottom = path.edge_crop.T
+    assert bottom.max() < 0.025 and top.min() > 0.05
+    assert background_jerk_px(path.camera, path.crop_pose) < 0.1 * background_jerk_px(path.camera)
+
+
+def test_a_figure_that_a_pan_follows_out_and_back_is_hardly_cropped():
+    out, tremor = np.outer(np.sin(np.pi * TIME_S / 5) ** 2, (1, 0)), sway(0.006, 3)
+    path = solve_path(standing(tremor - 1.2 * out, tremor + 0.5 * out**2, slice(1, None)), PathConfig())
+    assert stabilize.cropping_ratio(path) > 0.9 and path.edge_crop[:, 3].max() < 0.03
+
+
 def test_a_subject_at_the_edge_costs_sway_but_no_vibration():
     hand = sway(0.08, 0.5) + sway(0.01, 6)
     camera = filmed(hand, hand + np.array([0.72, 0]), 0.05)
