@@ -81,6 +81,12 @@ def black_bars(area: str, *, are_kept: bool) -> Note:
     return Note("black_bars", "warning", f"the video has black bars, so the area {area} is stabilised", remedy=remedy)
 
 
+def stereo_detected(*, side_by_side: bool) -> Note:
+    layout = "side by side" if side_by_side else "top and bottom"
+    text = f"the two halves of the frame match, so they are stabilised together as a 3-D video ({layout})"
+    return Note("stereo_detected", "warning", text, Message(Option("--stereo", "off"), " treats it as 2-D"))
+
+
 def looks_spherical() -> Note:
     text = "the left and right edges continue each other, as in a 360-degree video, but it was stabilised as flat"
     remedy = Message(Option("--projection", "equirect"), " stabilises it as a sphere")

@@ -47,11 +47,18 @@ def tracking_unreliable(reason: Unmeasurable | None) -> tuple[Note, ...]:
     }
     if reason is None or reason not in causes:
         return ()
-    text = f"{causes[reason]}, so the output may not be steadier"
-    remedy = "watch it; `stabilize metrics` may be able to measure it"
+    text = f"{causes[reason]}, so a gain cannot be predicted"
+    remedy = "`stabilize metrics` may be able to measure the result"
     if reason in ("inconsistent", "doubtful"):
         remedy = Message(remedy, "; if a part of the scene moves, give a mask video of it to ", Option("--ignore"))
     return (Note("tracking_unreliable", "warning", text, remedy),)
+
+
+def left_unchanged(ranges_s: TimeRanges) -> Note:
+    """The correction has faded out, because the tracked motion cannot confirm a gain."""
+    text = f"the shake {describe_ranges(ranges_s)} is too small to tell from tracking errors, so it is left as it is"
+    remedy = Message(Option("--full-frame", True), " corrects it anyway, without a crop")
+    return Note("left_unchanged", "warning", text, remedy, ranges_s)
 
 
 def mostly_untracked(fraction: float, ranges_s: TimeRanges, *, has_log: bool = False) -> Note:

@@ -35,11 +35,16 @@ def unsteady_stretches(
 def disputed_pairs(residual: Residual, interval_s: float, parameters: PathParameters) -> NDArray[np.bool_]:
     """Return the pairs (n-1,) in which the output speaks against the choice of the background.
 
-    Either most of the frame keeps shaking because the tracked layer is a steady one, or a large part got shakier.
+    Either most of the frame, or a large rigid part, keeps shaking because the tracked layer is a steady one, or a
+    large part got shakier.
     """
     disputed = np.zeros(len(residual.step_before), bool)
-    for part in _poor_stretches(residual, interval_s, parameters):
-        disputed[part] = _shakes_apart(residual, part, interval_s, parameters.diagnosis)
+    regions = [residual]
+    if residual.part_jerk is not None:  # Beside a steady background, the input shakes as much as the output.
+        regions.append(replace(residual, jerk_before=residual.part_jerk, jerk_after=residual.part_jerk))
+    for one in regions:
+        for part in _poor_stretches(one, interval_s, parameters):
+            disputed[part] |= _shakes_apart(one, part, interval_s, parameters.diagnosis)
     if residual.shakier_fraction is not None:
         disputed |= residual.shakier_fraction >= parameters.diagnosis.shakier_area
     return disputed

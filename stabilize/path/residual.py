@@ -25,6 +25,7 @@ PROBES = (6, 8)  # rows and columns of the output points that are followed
 PROBE_POSITIONS = node_points(PROBES, (1 - 1 / PROBES[1], 1 - 1 / PROBES[0]))
 CORNER_PROBES = [0, PROBES[1] - 1, -PROBES[1], -1]
 PROBES_MIN = 8  # with a measurement, for a frame to be judged
+PART_FRACTION = 1 / 3  # of the probes; half of a split screen has at least as many, and limbs or leaves have fewer
 COVERAGE_MIN = 0.1  # of the frame, below which a pair's motion is too uncertain to contradict the path
 # A probe is shakier if its speed, apart from pans, has grown by this factor and then by this many units per second.
 SHAKIER_RATIO, SHAKIER_SPEED = 1.5, 0.03
@@ -52,12 +53,14 @@ class Residual:
     shakier_fraction: Float | None = None
     """(n-1,) fraction of the output that shows another layer than the background, and shakes more than in the input.
     Overlays and mounts do not count, because they have no matches."""
+    part_jerk: Float | None = None
+    """(n,) like `jerk_after`, but the acceleration that PART_FRACTION of the output has in common."""
 
 
 def residual_motion(motion: Motion, path: StablePath) -> Residual:
     """Follow the measured motion through a path that has the same frames."""
     frames = len(motion.timeline)
-    jerks, steps = np.full((2, frames), np.nan), np.full((2, frames - 1, 2), np.nan, complex)
+    jerks, steps = np.full((3, frames), np.nan), np.full((2, frames - 1, 2), np.nan, complex)
     span_frames = rate_factor(motion.timeline.interval_s)
     lag = round(span_frames)  # a jerk needs this many pairs on each side
     local_shake, corners = np.zeros(frames - 1), np.zeros((frames - 1, len(CORNER_PROBES)), complex)
@@ -77,7 +80,7 @@ def residual_motion(motion: Motion, path: StablePath) -> Residual:
     is_reliable = (motion.status == PairStatus.OK) & (motion.coverage >= COVERAGE_MIN)
     before, after = np.where(is_reliable[:, None], steps, np.nan)
     corners[~is_reliable] = np.nan
-    return Residual(jerks[0], jerks[1], before, after, steps, local_shake, corners, shakier)
+    return Residual(jerks[0], jerks[1], before, after, steps, local_shake, corners, shakier, jerks[2])
 
 
 def _local_motion(displacement: Complex, output: Float, steps: Complex) -> Complex:
@@ -150,16 +153,21 @@ def trace_to_source(path: StablePath, frames: slice, positions: Float) -> tuple[
 
 
 def _jerks(motion: Motion, pairs: slice, source: Float, span_frames: float) -> Float:
-    """Return the jerks (2, m-1) of the input and the output, at the frames between m pairs."""
+    """Return the jerks (3, m-1) of the input, the output and a part of the output, at the frames between m pairs."""
     arrived = tracked_points(motion, pairs, source[:-1])
     departed = source[1:-1] - tracked_points(motion, slice(pairs.start, pairs.stop - 1), source[1:-1])
     before = arrived[1:] - source[1:-1] + departed
     after = np.diff(arrived - source[1:], axis=0)
     accelerations = np.array([before, after])
-    jerks = _median_lengths(accelerations)
-    if span_frames == 1:
-        return jerks
-    return np.asarray(np.fmax(jerks, _median_lengths(_across_span(accelerations, span_frames))))
+    spans = [accelerations] if span_frames == 1 else [accelerations, _across_span(accelerations, span_frames)]
+    return np.asarray(np.fmax.reduce([np.vstack([_median_lengths(one), _shared_length(one[1])]) for one in spans]))
+
+
+def _shared_length(accelerations: Float) -> Float:
+    """Return the length (m,) of the acceleration that PART_FRACTION of the probes (m, k, 2) reach in one direction."""
+    ordered = np.sort(np.nan_to_num(accelerations), axis=1)
+    rank = int(PART_FRACTION * ordered.shape[1]) - 1
+    return np.asarray(np.linalg.norm(np.maximum(-ordered[:, rank], ordered[:, -1 - rank]).clip(min=0), axis=-1))
 
 
 def _across_span(accelerations: Float, span_frames: float) -> Float:

@@ -5,6 +5,7 @@ from dataclasses import replace
 from stabilize.core.sphere_camera import SphereCamera
 from stabilize.fusion.gyro.horizon import horizon_notes
 from stabilize.motion.objects.tracker import lost_notes
+from stabilize.notes.input import stereo_detected
 from stabilize.notes.messages import Option
 from stabilize.notes.path import subject_ignored
 from stabilize.path.diagnose import disputed_pairs
@@ -18,6 +19,7 @@ from stabilize.path.solvers import (
     ignored_settings,
 )
 from stabilize.pipeline.analysis import motion_look_ahead
+from stabilize.pipeline.confidence import confidence_notes
 from stabilize.pipeline.focus import focus_remedies
 from stabilize.pipeline.plain_crop import plain_crop_notes, unused_border_notes
 from stabilize.pipeline.rules import pinning_conflict, quality_conflict
@@ -63,7 +65,7 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
         notes += stutter_notes(motion, cadence, residual, video, parameters.fusion.duplicates)
     can_pin = pinning_conflict(config.render, stereo=stereo, reshaped=any(path.margin)) is None
     if is_analysed:
-        notes += ambiguity_warnings(motion, rotation, disputed)
+        notes += confidence_notes(fused) + ambiguity_warnings(motion, rotation, disputed)
         notes += untracked_warnings(motion, rotation, config.motion, has_log=has_log)
         notes += overlay_notes(motion, can_pin=can_pin)
         remedies = focus_remedies(motion, config, parameters=parameters)
@@ -72,7 +74,7 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
     notes += () if config.render.remove_bars or config.decode.active_area != "auto" else area_notes(path.geometry)
     max_crop = values_at(config.path.max_crop, path.timeline.time_s)
     notes += plain_crop_notes(motion, config, video, float(at_crop_limit(path, max_crop).mean()))
-    notes += unused_border_notes(config)
+    notes += unused_border_notes(config) + _stereo_notes(inputs)
     tracking = replace(tracking_of(motion, rotation, path.timeline, disputed), is_analysed=is_analysed)
     subject = subject_shake(path)
     facts = evidence(
@@ -83,6 +85,16 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
     chosen_s = path.smoothness_range_s if isinstance(path, SimilarityPath) else None
     facts = replace(with_gyro_use(facts, rotation, rotation), smoothness_range_s=chosen_s)
     return Solution(path, facts, {}, gyro_weight=None if rotation is None else rotation.weight)
+
+
+def _stereo_notes(inputs: SolveInputs) -> tuple[str, ...]:
+    """Return a warning if the motion is that of one view, although neither the file nor the user named a layout."""
+    if inputs.video is None or inputs.config.decode.stereo != "auto":
+        return ()
+    video, analysed = inputs.video.video, inputs.motion.geometry.whole
+    if video.stereo is None or video.marks.stereo or (analysed.width, analysed.height) == (video.width, video.height):
+        return ()
+    return (stereo_detected(side_by_side=video.stereo.side_by_side),)
 
 
 def _unused_options(config: Config, stereo: bool) -> list[str]:

@@ -1,10 +1,11 @@
-"""Decide whether a tracked motion is too doubtful to predict a result from it.
+"""Decide whether a tracked motion is too doubtful to predict a result from it, or even to be corrected.
 
 A path always cancels the fitted motion, even a wrong one, so the evidence must come from the matches that the fit does
 not explain. Of some twenty statistics, these predicted the failures of the robustness benchmark best. The limits leave
 nineteen of twenty good results of the corpus unflagged. Lengths are pixels at a long side of at most 640.
 """
 
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -13,6 +14,7 @@ from numpy.typing import NDArray
 from stabilize.core import MATCH_PARTS, Float, Motion
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import cell_centres, sample
+from stabilize.geometry.smoothing import in_frames, mirrored_mean, smoothstep
 from stabilize.geometry.visual_motion import apply_homographies
 from stabilize.path.residual import PROBES_MIN
 from stabilize.runtime import spool
@@ -25,6 +27,13 @@ NOISE_PX, NOISE_RATIO_MAX = 0.2, 0.6  # the noise that is tolerated: a constant 
 STRETCH_S = 8.0  # A clip is judged in stretches as long as those on which the limits were chosen.
 STRETCH_PAIRS_RANGE = 60, 2000  # enough for a mean, and few enough to copy
 DOUBTFUL_FRACTION = 0.2  # of the stretches; good footage has a doubtful one now and then
+# The limits of `FitQuality.confidence`. Each pair gives the ends of a smooth ramp.
+NOISE_EXCESS = 1.0, 1.15  # noise over that which is tolerated
+HARMFUL_PX = VISIBLE_PX, 0.33  # acceleration from which a wrong correction shows
+STANDARD_ERRORS = 2.0  # The acceleration beyond so many of them is significant.
+SIGNIFICANT_FRACTIONS, SIGNIFICANT_PX = (0.4, 0.6), (0.18, 0.3)  # Either much of it or a visible amount must be.
+JUDGED_PAIRS_MIN = 30  # A shot with fewer measured pairs is corrected without the check.
+FADE_SIGMA_S = 0.5  # of the confidence between two stretches
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,24 +50,60 @@ class FitQuality:
     """Median residual of the matches that support the fit."""
 
     @property
+    def noise_ratio(self) -> float:
+        """The noise of the matches and the fit, over that which is tolerated."""
+        return (self.unexplained_px + self.error_px) / (NOISE_PX + NOISE_RATIO_MAX * self.acceleration_px)
+
+    @property
     def is_doubtful(self) -> bool:
         """Whether the tracked layer is not rigid, or its visible shake hardly exceeds the noise."""
-        is_noise = self.unexplained_px + self.error_px > NOISE_PX + NOISE_RATIO_MAX * self.acceleration_px
         is_rigid = self.spread_px <= max(SPREAD_MAX_PX, SPREAD_RATIO_MAX * self.acceleration_px)
-        return self.acceleration_px > VISIBLE_PX and (is_noise or not is_rigid)
+        return self.acceleration_px > VISIBLE_PX and (self.noise_ratio > 1 or not is_rigid)
+
+    @property
+    def confidence(self) -> float:
+        """From 1 down to 0, where neither the matches nor the standard errors confirm that a correction would help.
+
+        Noisy matches alone do not lower it: many of them still give a precise fit, as under parallax.
+        """
+        acceleration_px = np.array(self.acceleration_px)
+        significant_px = acceleration_px - STANDARD_ERRORS * self.error_px
+        by_matches = 1 - smoothstep(np.array(self.noise_ratio), *NOISE_EXCESS)
+        by_fraction = smoothstep(significant_px / max(self.acceleration_px, VISIBLE_PX), *SIGNIFICANT_FRACTIONS)
+        by_amount = smoothstep(significant_px, *SIGNIFICANT_PX)
+        is_harmless = 1 - smoothstep(acceleration_px, *HARMFUL_PX)
+        return float(np.max([by_matches, by_fraction, by_amount, is_harmless]))
+
+
+def confidence_of_frames(motion: Motion, shots: Sequence[slice]) -> Float:
+    """Return the `FitQuality.confidence` (n,) around each frame. It changes smoothly within a shot."""
+    confidence, is_measured = np.ones(len(motion.timeline)), motion.measured
+    for shot in shots:
+        pairs = shot.start + np.flatnonzero(is_measured[shot.start : shot.stop - 1])
+        if len(pairs) < JUDGED_PAIRS_MIN:
+            continue
+        judged = list(_judge_stretches(motion, pairs))
+        starts = [shot.start, *(int(stretch[0]) for stretch, _ in judged[1:]), shot.stop]
+        doubt = np.repeat([1 - quality.confidence for _, quality in judged], np.diff(starts))
+        smoothed = mirrored_mean(doubt, in_frames(FADE_SIGMA_S, motion.timeline.interval_s))
+        confidence[shot] = 1 - smoothed.round(6)  # so that a constant 0 stays exact
+    return confidence
 
 
 def is_doubtful(motion: Motion, chosen: NDArray[np.bool_]) -> bool:
     """Return whether the `chosen` pairs (n-1,) are doubtful in a considerable part of the clip."""
-    pairs = np.flatnonzero(chosen & motion.measured)
+    stretches = _judge_stretches(motion, np.flatnonzero(chosen & motion.measured))
+    doubtful = [quality.is_doubtful for _, quality in stretches]
+    return sum(doubtful) >= DOUBTFUL_FRACTION * len(doubtful)
+
+
+def _judge_stretches(motion: Motion, pairs: NDArray[np.intp]) -> Iterator[tuple[NDArray[np.intp], FitQuality]]:
+    """Split some measured pairs into at least one stretch, and yield the pairs and the quality of each."""
     stretch_pairs = np.clip(STRETCH_S / motion.timeline.interval_s, *STRETCH_PAIRS_RANGE)
-    stretches = np.array_split(pairs, max(round(len(pairs) / stretch_pairs), 1))
-    doubtful_count = 0
-    for stretch in stretches:
-        doubtful_count += fit_quality(motion, stretch).is_doubtful
+    for stretch in np.array_split(pairs, max(round(len(pairs) / stretch_pairs), 1)):
+        yield stretch, fit_quality(motion, stretch)
         spool.release(motion.mesh)
         spool.release(motion.match_residual)
-    return doubtful_count >= DOUBTFUL_FRACTION * len(stretches)
 
 
 def fit_quality(motion: Motion, pairs: NDArray[np.intp]) -> FitQuality:

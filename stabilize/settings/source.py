@@ -77,7 +77,7 @@ class DecodeConfig(Settings):
             metavar="LAYOUT",
             details="Both views are stabilised together.",
             choices={
-                "auto": "from the file's metadata; 2-D if there is none",
+                "auto": "from the file's metadata, or else from frames whose halves match",
                 "sbs": "side by side",
                 "tab": "top and bottom",
                 "mkv3d": "from the metadata; an error if there is none",

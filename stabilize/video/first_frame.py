@@ -42,6 +42,17 @@ def is_top_field_first(frame: Any) -> bool:
     return bool(list(filter_frames([(frame.pts, frame)], Fraction(frame.time_base or 1), selection)))
 
 
+def may_show_two_views(frame: Any) -> bool:
+    """Return False if the frame rules out 3-D video. One that needs a conversion, such as RGB, is taken for 2-D."""
+    from stabilize.video.decode.stereo_detection import SIZE_PX, detect_views  # imported late: it loads OpenCV
+
+    layout = frame_layout(frame)
+    if frame.format.name != layout.name or frame.width < SIZE_PX[0] or frame.height < SIZE_PX[1]:
+        return False
+    luma = plane_views(frame, layout)[0]
+    return detect_views(luma, layout.bits + layout.lsb_shift - 8) != "single"
+
+
 def may_show_bars(frame: Any) -> bool:
     """Return False if the frame rules out black bars. One that needs a conversion is not examined."""
     from stabilize.video.decode.bar_detection import may_have_bars  # imported late: it loads OpenCV

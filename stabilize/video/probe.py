@@ -35,7 +35,13 @@ from stabilize.video.decode.container import (
 )
 from stabilize.video.decode.deinterlace import Interlacing
 from stabilize.video.decode.time_jumps import repaired_length
-from stabilize.video.first_frame import display_rotation, frame_colour, is_top_field_first, may_show_bars
+from stabilize.video.first_frame import (
+    display_rotation,
+    frame_colour,
+    is_top_field_first,
+    may_show_bars,
+    may_show_two_views,
+)
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.camera_boxes import NO_CAMERA_DATA, CameraData, find_camera_data, is_timed_metadata
 from stabilize.video.metadata.camera_date import camera_date_tags
@@ -233,6 +239,8 @@ class MediaInfo:
     """For the output of a sphere, the rotation that its ambisonic audio must follow; otherwise None."""
     has_time_jumps: bool = False
     """Whether its clock restarts or jumps. All times here are then those of the repaired timeline."""
+    may_have_two_views: bool = False
+    """Whether further frames have to be examined for a stereo layout, because the first does not rule one out."""
 
     @property
     def is_part(self) -> bool:
@@ -296,6 +304,7 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
         timecode=start_timecode(container, stream, file),
         timecode_rate=video.average_rate,
         may_start_with_bars=may_show_bars(sample.decoded),
+        may_have_two_views=may_show_two_views(sample.decoded),
     )
 
 

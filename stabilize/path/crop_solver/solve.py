@@ -152,11 +152,13 @@ def _turned_into_room(data: SolverInput, turned: CameraPath, shot: slice, solved
 
 
 def _needs_solving(data: SolverInput, shot: slice) -> bool:
-    """Return whether a shot has motion or wobble to remove, something to follow, or a horizon to level."""
+    """Return whether a shot has known motion or wobble to remove, something to follow, or a horizon to level."""
     if not any(data.output_margin) and not data.room.beyond.any() and (data.room.scale_min[shot] == 1).all():
         return False  # Only the identity fits, and the solver's safety margin would resample the frames.
     camera = data.camera
-    moves = (np.abs(camera.step[shot.start : shot.stop - 1] - IDENTITY) > ROUNDING_UNITS).any()
+    pairs = slice(shot.start, shot.stop - 1)
+    is_known = data.error is None or np.isfinite(data.error[pairs]).any()
+    moves = is_known and (np.abs(camera.step[pairs] - IDENTITY) > ROUNDING_UNITS).any()
     is_placed = data.config.center or any(data.output_margin)  # Any other window shows the subject as it is.
     follows = data.target is not None or (is_placed and data.framing is not None and data.framing.presence[shot].any())
     return bool(moves or data.levels_horizon or follows or _has_wobble(camera.wobble[shot]))

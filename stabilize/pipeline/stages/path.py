@@ -18,6 +18,7 @@ from stabilize.path.crop_solver.parameters import MismatchParameters
 from stabilize.path.measure import SolvedPath
 from stabilize.path.mismatch import edge_mismatch
 from stabilize.path.solvers import SolverTask, run_solver
+from stabilize.pipeline.confidence import confirmed_camera
 from stabilize.pipeline.parameters import Parameters
 from stabilize.pipeline.solve_plan import SolveInputs
 from stabilize.pipeline.stages.fusion import FusedMotion
@@ -32,7 +33,7 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
 
         return solve_sphere(fused, inputs.config.path, progress, parameters.path.rotation)
 
-    camera, motion, config = fused.camera, fused.motion, fused.config
+    camera, motion, config = confirmed_camera(fused), fused.motion, fused.config
     speed_up = config.render.hyperlapse
     # A crop borrows only what the analysis has seen to agree, and the frames of a hyperlapse are too far apart.
     may_borrow = config.path.borrow_limit > 0 and motion.edge_change is not None and speed_up is None

@@ -1,9 +1,12 @@
-"""Determine the stereo layout of an input from its metadata and the settings, and signal it in the output."""
+"""Find the stereo layout of an input from the settings, its metadata or its frames, and signal it in the output."""
 
+from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 
-from stabilize.errors import UsageError
+import av
+
+from stabilize.errors import InputError, UsageError
 from stabilize.notes.messages import Message, Option
 from stabilize.settings import DecodeConfig
 from stabilize.video.encode.codecs import Encoding
@@ -13,12 +16,17 @@ from stabilize.video.probe import MediaInfo, VideoInfo
 from stabilize.video.stereo_packing import Packing
 
 SHAPES = 1.0, 2.5  # plausible aspect ratios of a view, from square to cinema; others are squeezed
+SAMPLED_PLACES = 3  # of an untagged video, at each of which one frame is examined
 
 
 def with_stereo(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
     """Return `info` with its stereo layout. Raises UsageError if the requested layout does not fit the video."""
     video = info.video
     marked = video.marks.stereo.removesuffix(INVERTED)
+    if config.stereo == "auto" and not (marked or video.marks.projection or video.projection):
+        if not info.may_have_two_views:  # This includes a layout that was detected before.
+            return info
+        marked, info = _shown_layout(info), replace(info, may_have_two_views=False)
     kind = {"sbs": SIDE_BY_SIDE, "tab": TOP_AND_BOTTOM, "off": ""}.get(config.stereo, marked)
     packing = Packing(kind == SIDE_BY_SIDE, video.marks.stereo.endswith(INVERTED))
     obstacle = _obstacle(video, kind, packing)
@@ -26,6 +34,18 @@ def with_stereo(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
         raise UsageError(Message(Option("--stereo", config.stereo), f": {info.path.name} ", obstacle))
     found = None if obstacle else replace(packing, squeezed=_is_squeezed(video, packing, config))
     return info if found == video.stereo else replace(info, video=replace(video, stereo=found))
+
+
+def _shown_layout(info: MediaInfo) -> str:
+    """Return the layout that all sampled frames with enough detail show, or "" if there is none."""
+    from stabilize.video.decode.stereo_detection import SIZE_PX, detect_views  # imported late: it loads OpenCV
+    from stabilize.video.decode.trim import sample_frames
+
+    shown: set[str] = set()
+    with suppress(InputError, av.FFmpegError):  # The run reports any damage.
+        samples = sample_frames(info, SAMPLED_PLACES, 1, SIZE_PX)
+        shown = {views for frames in samples for _, gray in frames if (views := detect_views(gray))}
+    return shown.pop() if shown in ({SIDE_BY_SIDE}, {TOP_AND_BOTTOM}) else ""
 
 
 def _obstacle(video: VideoInfo, kind: str, packing: Packing) -> str:

@@ -8,9 +8,10 @@ import pytest
 
 from stabilize.core import MATCH_PARTS, PairStatus, Timeline
 from stabilize.core.gyro_sync import GyroSync
-from stabilize.reporting.doubt import fit_quality
+from stabilize.reporting.doubt import FitQuality, confidence_of_frames, fit_quality
 from stabilize.reporting.summary import verdict
 from stabilize.reporting.tracking import tracking_of
+from tests.stabilize.note_kinds import kinds
 from tests.stabilize.path.jittering_camera import FRAMES, PX, SHIFT, motion_of, wrong_gyro
 from tests.stabilize.reporting.solved_evidence import PAIRS, evidence_of, fractions, losing
 
@@ -51,6 +52,44 @@ def test_a_doubtful_run_warns_and_claims_no_factor(fault):
 )
 def test_residuals_that_cannot_spoil_the_result_raise_no_doubt(motion, rotation):
     assert not tracking_of(motion, rotation, motion.timeline).is_doubtful
+
+
+def test_shake_within_the_tracking_errors_is_left_as_it_is():
+    motion = motion_of(match_residual=noise(1.5), error=fractions(2 * PX))
+    evidence = evidence_of(motion)
+    assert evidence.least_crop_kept == pytest.approx(1) and "left_unchanged" in kinds(evidence.notes)
+    locked = evidence_of(motion, "path.tripod=true")
+    assert locked.crop_kept < 0.99 and "left_unchanged" not in kinds(locked.notes)
+
+
+def test_the_correction_fades_out_only_in_the_stretch_that_is_not_confirmed():
+    short, pairs = motion_of(), np.arange(480)
+    names = "H_next_prev", "mesh", "status", "model", "coverage", "residual", "match_residual"
+    motion = replace(
+        short,
+        timeline=Timeline(np.arange(481), Fraction(1, 30)),
+        error=np.float32(PX * np.where(pairs < 240, 0.02, 3)),
+        **{name: getattr(short, name)[pairs % len(PAIRS)] for name in names},
+    )
+    confidence = confidence_of_frames(motion, motion.shots)
+    assert (confidence[:150] == 1).all() and (confidence[330:] == 0).all()
+    assert np.abs(np.diff(confidence)).max() < 0.05
+
+
+@pytest.mark.parametrize(
+    ("acceleration", "unexplained", "error", "confidence"),
+    [(0.45, 0.35, 0.22, 0), (0.9, 2.4, 0.07, 1), (2.5, 1.6, 0.9, 1), (0.1, 0.4, 0.2, 1), (0.4, 0.1, 0.2, 1)],
+    ids=["plain walls", "parallax", "strong shake", "slow sway", "clean matches"],
+)
+def test_any_one_sign_of_a_gain_keeps_the_correction(acceleration, unexplained, error, confidence):
+    assert FitQuality(acceleration, unexplained, error, 0.3).confidence == confidence
+
+
+@pytest.mark.parametrize(("columns", "is_rigid", "cause"), [(4, True, "ambiguous"), (4, False, None), (2, True, None)])
+def test_a_still_half_beside_a_shaking_one_is_not_already_steady(columns, is_rigid, cause):
+    residual = np.zeros((len(PAIRS), *MATCH_PARTS, 2), np.float16)
+    residual[:, :, :columns] = 2 * SHIFT[:, None, None] if is_rigid else noise(2.8)[:, :, :columns]
+    assert evidence_of(motion_of(0 * SHIFT, match_residual=residual)).shake_unknown == cause
 
 
 @pytest.mark.parametrize(("snow_s", "is_doubtful"), [(5, False), (20, True)])
