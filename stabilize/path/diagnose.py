@@ -40,8 +40,11 @@ def disputed_pairs(residual: Residual, interval_s: float, parameters: PathParame
     """
     disputed = np.zeros(len(residual.step_before), bool)
     regions = [residual]
-    if residual.part_jerk is not None:  # Beside a steady background, the input shakes as much as the output.
-        regions.append(replace(residual, jerk_before=residual.part_jerk, jerk_after=residual.part_jerk))
+    if residual.part_jerk is not None:
+        # A passing train jerks too, by its false matches. So however much a part shakes, the background is compared
+        # only with a shake that is just visible, and has to be nearly still.
+        just_visible = np.minimum(residual.part_jerk, parameters.diagnosis.visible_acceleration)
+        regions.append(replace(residual, jerk_before=just_visible, jerk_after=residual.part_jerk))
     for one in regions:
         for part in _poor_stretches(one, interval_s, parameters):
             disputed[part] |= _shakes_apart(one, part, interval_s, parameters.diagnosis)

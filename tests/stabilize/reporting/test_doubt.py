@@ -92,6 +92,12 @@ def test_a_still_half_beside_a_shaking_one_is_not_already_steady(columns, is_rig
     assert evidence_of(motion_of(0 * SHIFT, match_residual=residual)).shake_unknown == cause
 
 
+def test_a_part_that_jerks_before_a_hand_held_camera_does_not_dispute_the_background():
+    residual = np.zeros((len(PAIRS), *MATCH_PARTS, 2), np.float16)
+    residual[:, :, :3] = 2 * SHIFT[::-1, None, None]
+    assert evidence_of(motion_of(0.3 * SHIFT, match_residual=residual)).shake_unknown != "ambiguous"
+
+
 @pytest.mark.parametrize(("snow_s", "is_doubtful"), [(5, False), (20, True)])
 def test_a_third_of_a_minute_raises_doubt_and_a_few_seconds_do_not(snow_s, is_doubtful):
     short, pairs = motion_of(), np.arange(1800)
