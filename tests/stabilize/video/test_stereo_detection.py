@@ -35,9 +35,12 @@ def write(file, images):
         (np.tile(SCENE[:48, :80], (2, 4)), "single"),
         (np.tile(PAIR[:1], (96, 1)), "single"),
         (np.hstack([LEFT, SCENE[8:104, :160]]), "single"),
+        (np.vstack([PAIR[:48], SINGLE[48:]]), "single"),
+        (np.hstack([np.vstack([LEFT[:48], RIGHT[:48]]), SINGLE[:, 160:]]), "single"),
+        (np.vstack([BLACK[:48], PAIR[48:]]), "side by side"),
         (BLACK, None),
     ],
-    ids=["side by side", "top and bottom", "one view", "tiles", "stripes", "other rows", "black"],
+    ids=["sbs", "tab", "one view", "tiles", "stripes", "other rows", "upper half", "left half", "plain sky", "black"],
 )
 def test_only_one_twin_in_the_same_rows_is_a_second_view(image, views):
     assert detect_views(image) == views
