@@ -64,7 +64,7 @@ class CameraPath:
     """(n, k) running total of the change that step and wobble do not explain, at k points around the frame's outline.
 
     Where it differs by 1 between two frames, one is about as likely as not to fit the other's border. It is None
-    unless the border is filled from neighbouring frames, and in a path loaded from a file.
+    unless the output may show neighbouring frames, and in a path loaded from a file.
     """
     lens: ViewLens | None = None
     """If given, the shift of each step is a turn through this lens, and the wobble lacks the perspective of that turn.

@@ -5,7 +5,7 @@ The solver enforces the crop limit. For the default one, see `path/crop_solver/r
 
 from collections.abc import Iterator
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 
 import numpy as np
 
@@ -17,6 +17,7 @@ from stabilize.geometry.turn import fast_shift, with_turns
 from stabilize.path.crop_solver.parameters import MismatchParameters
 from stabilize.path.measure import SolvedPath
 from stabilize.path.mismatch import edge_mismatch
+from stabilize.path.similarity import SimilarityPath
 from stabilize.path.solvers import SolverTask, run_solver
 from stabilize.pipeline.confidence import confirmed_camera
 from stabilize.pipeline.parameters import Parameters
@@ -39,6 +40,7 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
     may_borrow = config.path.borrow_limit > 0 and motion.edge_change is not None and speed_up is None
     if config.path.invented_limit is not None:
         camera = replace(camera, mismatch=_mismatch(fused, parameters.path.coverage.border))
+    strip_mismatch = cache(partial(_mismatch, fused, parameters.path.coverage.strip))
     task = SolverTask(
         camera,
         fused.rotation,
@@ -53,9 +55,13 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
         hyperlapse=None if speed_up is None else (speed_up, config.render.fps),
         parameters=parameters.path,
         outlooks=partial(_fuse_stream, fused, parameters),
-        strip_mismatch=partial(_mismatch, fused, parameters.path.coverage.strip) if may_borrow else None,
+        strip_mismatch=strip_mismatch if may_borrow else None,
     )
-    return run_solver(task)
+    path = run_solver(task)
+    was_measured = strip_mismatch.cache_info().currsize > 0
+    if was_measured and isinstance(path, SimilarityPath):  # The trials of other settings borrow by it too.
+        return replace(path, camera=replace(path.camera, mismatch=strip_mismatch()))
+    return path
 
 
 def _mismatch(fused: FusedMotion, parameters: MismatchParameters) -> Float32:

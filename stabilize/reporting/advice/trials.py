@@ -18,6 +18,7 @@ from stabilize.settings.keyframes import counted_from
 EXCERPT_S = 10.0
 EXCERPT_FRAMES_MIN = 3  # for a time-lapse
 ROUNDS = 6  # of the solver; the size of the shake has settled by then
+PLAIN_ROUNDS = 3  # those of them without strips; the others must suffice to use the strips
 SHAKE_FLOOR_PERCENT = 0.05  # It is added to each shake, because a ratio of invisible ones means nothing.
 
 
@@ -54,9 +55,11 @@ def _trial(path: SimilarityPath, frame: int, config: PathConfig, parameters: Pat
     camera, start_s = _excerpt(path.camera, frame)
     # A trial has no `lock_at_s`, and must not borrow where the real path could not.
     config = replace(counted_from(config, start_s), lock_at_s=None, auto_smoothness=False, max_borrow=path.max_borrow)
-    quick = replace(parameters, objective=replace(parameters.objective, rounds=ROUNDS))
+    quick = replace(parameters, objective=replace(parameters.objective, rounds=ROUNDS, plain_rounds=PLAIN_ROUNDS))
+    mismatch = camera.mismatch
+    strip_mismatch = None if mismatch is None else lambda: mismatch
     try:
-        return solve_path(camera, config, error=camera.error, parameters=quick)
+        return solve_path(camera, config, error=camera.error, strip_mismatch=strip_mismatch, parameters=quick)
     except SolveError:
         return None
 

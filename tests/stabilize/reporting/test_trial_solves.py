@@ -8,6 +8,7 @@ import pytest
 from stabilize.config import Config
 from stabilize.errors import SolveError
 from stabilize.geometry.crop import IDENTITY
+from stabilize.path.coverage import RAYS
 from stabilize.path.parameters import DEFAULT_PARAMETERS
 from stabilize.path.similarity import SimilarityPath
 from stabilize.pipeline.route import solve_motion
@@ -50,3 +51,12 @@ def test_frozen_duplicates_are_left_out_as_in_the_real_solve():
     doubled = replace(camera_of(steps_of(np.repeat(SWAY[:120:2], 2, axis=0))), duplicate=np.arange(119) % 2 == 0)
     distinct = replace(distinct, timeline=replace(doubled.timeline, pts=doubled.timeline.pts[::2]))
     np.testing.assert_allclose(ratios(doubled, 0, PathConfig()), ratios(distinct, 0, PathConfig()))
+
+
+@pytest.mark.slow
+def test_a_trial_borrows_as_the_real_solve_does():
+    motion = motion_of(SHIFT + np.outer(np.diff(0.15 * np.sin(np.arange(FRAMES) / 3)), (0, 1)))
+    motion = replace(motion, edge_change=np.zeros((FRAMES - 1, RAYS), np.uint8))
+    path = solve_motion(motion, Config()).path
+    assert path.borrows
+    assert max(trials.whole_shake_ratios(path, PathConfig(), DEFAULT_PARAMETERS)) < 2  # 38 without strips
