@@ -84,7 +84,9 @@ def black_bars(area: str, *, are_kept: bool) -> Note:
 def stereo_detected(*, side_by_side: bool) -> Note:
     layout = "side by side" if side_by_side else "top and bottom"
     text = f"the two halves of the frame match, so they are stabilised together as a 3-D video ({layout})"
-    return Note("stereo_detected", "warning", text, Message(Option("--stereo", "off"), " treats it as 2-D"))
+    tagging = Option("--stereo", "sbs" if side_by_side else "tab")
+    remedy = Message(tagging, " also tags the output as 3-D, and ", Option("--stereo", "off"), " treats it as 2-D")
+    return Note("stereo_detected", "warning", text, remedy)
 
 
 def looks_spherical() -> Note:

@@ -89,10 +89,11 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
 
 def _stereo_notes(inputs: SolveInputs) -> tuple[str, ...]:
     """Return a warning if the motion is that of one view, although neither the file nor the user named a layout."""
-    if inputs.video is None or inputs.config.decode.stereo != "auto":
+    if inputs.video is None:
         return ()
     video, analysed = inputs.video.video, inputs.motion.geometry.whole
-    if video.stereo is None or video.marks.stereo or (analysed.width, analysed.height) == (video.width, video.height):
+    is_whole_frame = (analysed.width, analysed.height) == (video.width, video.height)
+    if video.stereo is None or not video.stereo.is_detected or is_whole_frame:
         return ()
     return (stereo_detected(side_by_side=video.stereo.side_by_side),)
 

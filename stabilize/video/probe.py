@@ -178,6 +178,11 @@ class VideoInfo:
     """Whether the first frame is flagged so."""
 
     @property
+    def stated_stereo(self) -> Packing | None:
+        """The stereo layout if the file or the user states it, with which the output is tagged."""
+        return None if self.stereo is None or self.stereo.is_detected else self.stereo
+
+    @property
     def geometry(self) -> FrameGeometry:
         """Size, pixel aspect and rotation of the active area, which is what motion and path are of."""
         aspect = float(self.sample_aspect_ratio)

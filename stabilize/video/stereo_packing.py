@@ -18,6 +18,8 @@ class Packing:
     """Whether the right view is at the left or at the top."""
     squeezed: bool = False
     """Whether players stretch each to the size of the whole frame, although the pixel aspect does not say so."""
+    is_detected: bool = False
+    """Whether only the frames suggest it. They may as well show one shot twice, so the output is not tagged as 3-D."""
 
     @property
     def counts(self) -> tuple[int, int]:

@@ -94,9 +94,9 @@ def _side_data(video: VideoInfo, container: Container, encoding: Encoding) -> It
         yield Retention("360 degrees", container.holds_projection, output_notes.projection_not_held(container.muxer))
     elif marks.projection:
         yield Retention("360 degrees", False, output_notes.projection_lost(marks.projection))
-    if video.stereo:
-        loss = output_notes.stereo_layout_lost(video.stereo.name, container.muxer)
-        yield Retention("3-D", can_store_layout(container, encoding, video.stereo), loss)
+    if stereo := video.stated_stereo:
+        loss = output_notes.stereo_layout_lost(stereo.name, container.muxer)
+        yield Retention("3-D", can_store_layout(container, encoding, stereo), loss)
     elif marks.multiview:
         yield Retention("second view", False, output_notes.second_view_lost())
     elif marks.stereo:

@@ -176,7 +176,7 @@ class OutputFile(GeneratorContext):
         """Write what PyAV cannot pass to the muxer into the finished file. Yields what there is no room for."""
         info, container = self._plan.info, self._plan.container
         aspect, light = info.video.sample_aspect_ratio, info.video.marks.ambient_light
-        stereo = info.video.stereo
+        stereo = info.video.stated_stereo
         of_display = aspect / Fraction(*stereo.counts) if stereo else aspect  # Matroska's display is that of one eye
         if aspect != 1 and container.is_matroska and not set_pixel_aspect(file, of_display):
             yield f"the pixel aspect ratio {aspect}"

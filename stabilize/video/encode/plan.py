@@ -60,7 +60,7 @@ def plan_output(
         info, Path(target), size, container, software, config.overwrite, warnings=(), orientation=orientation
     )
     encoding, passed_over = select_encoder(plan, config)
-    encoding = add_frame_packing(encoding, info.video.stereo)
+    encoding = add_frame_packing(encoding, info.video.stated_stereo)
     lost = [item for item in check_retention(info, container, encoding) if not item.is_kept]
     messages = [*encoding.notes, *(item.note or item.loss for item in lost)]
     tracks = tuple(check_tracks(info, container))

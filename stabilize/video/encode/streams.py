@@ -161,8 +161,8 @@ def add_video(output: Any, video: VideoInfo, container: Container, encoding: Enc
         stream.set_display_matrix(video.display_matrix)
     if encoder.separate_alpha and LAYOUTS[encoding.pix_fmt].has_alpha:
         stream.metadata["alpha_mode"] = "1"
-    if video.stereo and container.is_matroska:
-        stream.metadata["stereo_mode"] = video.stereo.name
+    if video.stated_stereo and container.is_matroska:
+        stream.metadata["stereo_mode"] = video.stated_stereo.name
     return stream
 
 

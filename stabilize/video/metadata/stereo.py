@@ -28,7 +28,8 @@ def with_stereo(info: MediaInfo, config: DecodeConfig) -> MediaInfo:
             return info
         marked, info = _shown_layout(info), replace(info, may_have_two_views=False)
     kind = {"sbs": SIDE_BY_SIDE, "tab": TOP_AND_BOTTOM, "off": ""}.get(config.stereo, marked)
-    packing = Packing(kind == SIDE_BY_SIDE, video.marks.stereo.endswith(INVERTED))
+    is_detected = config.stereo == "auto" and not video.marks.stereo
+    packing = Packing(kind == SIDE_BY_SIDE, video.marks.stereo.endswith(INVERTED), is_detected=is_detected)
     obstacle = _obstacle(video, kind, packing)
     if obstacle and config.stereo not in ("auto", "off"):
         raise UsageError(Message(Option("--stereo", config.stereo), f": {info.path.name} ", obstacle))

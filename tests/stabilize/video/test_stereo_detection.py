@@ -69,3 +69,4 @@ def test_a_run_says_that_it_took_the_halves_for_two_views(tmp_path):
     images = [np.hstack([SCENE[y : y + 96, x : x + 160] for x in (0, 4)]) for y in (0, 2, 1, 3, 0, 2)]
     report = stabilize.stabilize_video(write(tmp_path / "in.mkv", images), tmp_path / "out.mkv")
     assert "stereo_detected" in kinds(report.notes)
+    assert not inspect_video(tmp_path / "out.mkv", Config()).video.marks.stereo  # It could be one shot twice.
