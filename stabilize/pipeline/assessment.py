@@ -35,6 +35,7 @@ from stabilize.reporting.tracking import tracking_of
 from stabilize.settings.config import Config
 from stabilize.settings.keyframes import values_at
 from stabilize.settings.values import LEAST_SQUARES
+from stabilize.video.analysed_video import is_of_whole_frames
 from stabilize.video.decode.active_area import area_notes
 
 
@@ -89,13 +90,10 @@ def assess_path(path: SolvedPath, fused: FusedMotion | SphereCamera, inputs: Sol
 
 def _stereo_notes(inputs: SolveInputs) -> tuple[str, ...]:
     """Return a warning if the motion is that of one view, although neither the file nor the user named a layout."""
-    if inputs.video is None:
+    if inputs.video is None or is_of_whole_frames(inputs.motion, inputs.video):
         return ()
-    video, analysed = inputs.video.video, inputs.motion.geometry.whole
-    is_whole_frame = (analysed.width, analysed.height) == (video.width, video.height)
-    if video.stereo is None or not video.stereo.is_detected or is_whole_frame:
-        return ()
-    return (stereo_detected(side_by_side=video.stereo.side_by_side),)
+    stereo = inputs.video.video.stereo
+    return (stereo_detected(side_by_side=stereo.side_by_side),) if stereo and stereo.is_detected else ()
 
 
 def _unused_options(config: Config, stereo: bool) -> list[str]:

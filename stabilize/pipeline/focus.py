@@ -19,6 +19,7 @@ from stabilize.rendering.warp.size import with_output_aspect
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import MotionConfig
 from stabilize.settings.config import Config
+from stabilize.video.analysed_video import is_of_whole_frames
 from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.reader import read_rgb
 from stabilize.video.probe import MediaInfo
@@ -74,10 +75,7 @@ def focus_remedies(motion: Motion, config: Config, *, parameters: Parameters = D
 def _search(
     motion: Motion, config: MotionConfig, video: MediaInfo, progress: StageProgress | None, parameters: FocusParameters
 ) -> Float:
-    from stabilize.fusion.depth.structure.video import (  # imported late: it loads SciPy
-        analysis_images,
-        is_of_whole_frames,
-    )
+    from stabilize.fusion.depth.structure.video import analysis_images  # imported late: it loads SciPy
 
     small, frames = MotionConfig(long_side=LONG_SIDE_PX), len(motion.timeline)
     stereo = None if is_of_whole_frames(motion, video) else video.video.stereo

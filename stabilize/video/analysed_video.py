@@ -10,6 +10,11 @@ from stabilize.video.probe import MediaInfo
 BEYOND_S = 1.0  # a video whose time range differs from the analysed one by more than this is another video
 
 
+def is_of_whole_frames(motion: Motion, video: MediaInfo) -> bool:
+    """Return whether a motion was measured on the whole frames of a video, and not on one eye of a 3-D one."""
+    return (motion.geometry.whole.width, motion.geometry.whole.height) == (video.video.width, video.video.height)
+
+
 def check_video(info: MediaInfo, path: StablePath | Motion) -> None:
     """Raise MotionError if a path or a motion was made for another frame size, display rotation or time base."""
     analysed, video = path.geometry.whole, info.video

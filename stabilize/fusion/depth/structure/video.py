@@ -20,7 +20,7 @@ from stabilize.motion.stream import picture_size
 from stabilize.runtime.parallel import prefetch
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import MotionConfig
-from stabilize.video.analysed_video import BEYOND_S, check_video, images_on_timeline
+from stabilize.video.analysed_video import BEYOND_S, check_video, images_on_timeline, is_of_whole_frames
 from stabilize.video.decode.active_area import within
 from stabilize.video.decode.frame_reader import FrameReader
 from stabilize.video.decode.reader import read_luma
@@ -61,11 +61,6 @@ def video_trajectory(
     excluded = excluded_in_frames(video, motion, config)
     with analysis_images(video, motion, config) as images:
         return estimate_trajectory(images, motion, rotation, progress, excluded=excluded, parameters=parameters)
-
-
-def is_of_whole_frames(motion: Motion, video: MediaInfo) -> bool:
-    """Return whether a motion was measured on the whole frames of a video, and not on one eye of a 3-D one."""
-    return (motion.geometry.whole.width, motion.geometry.whole.height) == (video.video.width, video.video.height)
 
 
 @contextmanager
