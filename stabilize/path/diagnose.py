@@ -39,15 +39,16 @@ def disputed_pairs(residual: Residual, interval_s: float, parameters: PathParame
     large part got shakier.
     """
     disputed = np.zeros(len(residual.step_before), bool)
-    regions = [residual]
+    thresholds, steps = parameters.diagnosis, residual.step_before
+    for part in _poor_stretches(residual, interval_s, parameters):
+        disputed[part] |= _is_steadier(steps[part], residual.jerk_before[part], interval_s, thresholds)
     if residual.part_jerk is not None:
         # A passing train jerks too, by its false matches. So however much a part shakes, the background is compared
         # only with a shake that is just visible, and has to be nearly still.
-        just_visible = np.minimum(residual.part_jerk, parameters.diagnosis.visible_acceleration)
-        regions.append(replace(residual, jerk_before=just_visible, jerk_after=residual.part_jerk))
-    for one in regions:
-        for part in _poor_stretches(one, interval_s, parameters):
-            disputed[part] |= _shakes_apart(one, part, interval_s, parameters.diagnosis)
+        just_visible = np.minimum(residual.part_jerk, thresholds.visible_acceleration)
+        lasting = gaussian_mean(np.nan_to_num(residual.part_jerk), in_frames(thresholds.window_s, interval_s))
+        for part in true_runs(lasting > thresholds.visible_acceleration):
+            disputed[part] |= _is_steadier(steps[part], just_visible[part], interval_s, thresholds)
     if residual.shakier_fraction is not None:
         disputed |= residual.shakier_fraction >= parameters.diagnosis.shakier_area
     return disputed
@@ -81,12 +82,12 @@ def _poor_stretches(residual: Residual, interval_s: float, parameters: PathParam
     return true_runs(shaky)
 
 
-def _shakes_apart(residual: Residual, part: slice, interval_s: float, parameters: DiagnosisParameters) -> bool:
-    """Return whether the tracked background is steady for at least a second while most of the input shakes."""
-    background = _acceleration(residual.step_before[part], rate_factor(interval_s))
+def _is_steadier(steps: Complex, jerk: Float, interval_s: float, parameters: DiagnosisParameters) -> bool:
+    """Return whether the background's steps are far steadier than another layer's jerks, for at least a second."""
+    background = _acceleration(steps, rate_factor(interval_s))
     if np.isfinite(background).sum() * interval_s < 1:
         return False
-    return bool(np.nanmean(background) < parameters.other_layer_fraction * np.nanmean(residual.jerk_before[part]))
+    return bool(np.nanmean(background) < parameters.other_layer_fraction * np.nanmean(jerk))
 
 
 def _shake_acceleration(path: SolvedPath, parts: list[slice], residual: Residual, cadence: Cadence | None) -> Float:
