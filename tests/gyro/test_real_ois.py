@@ -81,9 +81,15 @@ def test_a_few_seconds_reveal_the_lens_although_translation_could_explain_it(tmp
 @pytest.mark.parametrize(("axes", "warnings"), [("yxz", 0), ("Xyz", 1)], ids=["true", "turned"])
 @pytest.mark.ci_cases("true")
 def test_the_estimated_lens_contradicts_only_wrong_axes(tmp_path, axes, warnings):
-    """In these two seconds, its errors look like a sensor that is turned by 7 degrees about the optical axis."""
+    """In these two seconds, its errors look like a sensor that is turned by 7 degrees, or a 14 % longer lens."""
     notes = evidence_from_rates(tmp_path, start=4, end=6, gyro_axes=axes).notes
     assert len(notes_of_kind(notes, "gyro_contradicted")) == warnings
+
+
+@pytest.mark.exhaustive
+def test_the_estimated_lens_does_not_excuse_a_wrong_focal_length(tmp_path):
+    notes = evidence_from_rates(tmp_path, start=2, end=4, focal=1.5 * 2 * dvs.FOCAL_PX).notes
+    assert ["--focal" in note for note in notes_of_kind(notes, "gyro_contradicted")] == [True]
 
 
 ROUTES = {  # the command, and the largest fraction of the input's acceleration that may remain

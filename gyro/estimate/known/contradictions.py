@@ -1,6 +1,6 @@
 """Find the known values that a video clearly contradicts, by a fit that did not use them."""
 
-from math import hypot
+from math import hypot, sqrt
 
 import numpy as np
 
@@ -9,14 +9,19 @@ from stabilize.gyro.lens.camera_profile import MISALIGNMENT, CameraProfile, Know
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note, remark
 
+from .measured import tracked_s
 from .priors import mount_of
-from .sources import Recording, StatedValues
+from .sources import Recording
 
 SIGMAS = 3.0
 # Smaller differences hardly change the result, however significant they are.
 TOLERANCES = {"k1": 0.05, "readout_ms": 3.0, "ois_gain": 0.2, "time_shift_ms": 20.0}
 FOCAL_REL_TOLERANCE, MOUNT_TOLERANCE_DEG, START_TOLERANCE_S = 0.05, 5.0, 0.01
 TABLE_TOLERANCE_S = 0.05  # apps differ in the moment of a frame that they log
+# A fit can trade the focal length against the gain of an estimated OIS. The pair still predicts the image's motion, so
+# a profile keeps their smaller errors. This is the added error of the focal length alone, from one second of video:
+# 2 s of a running phone give between 6 % too little and 17 % too much.
+OIS_FOCAL_REL_STD = 0.08
 
 
 def contradiction(given: str, fitting: str) -> Note:
@@ -29,14 +34,14 @@ def contradiction_warning(text: str) -> Note:
     return remark("gyro_contradicted", text, severity="warning")
 
 
-def contradicted_values(known: CameraProfile, measured: CameraProfile, stated: StatedValues) -> dict[str, Note]:
-    """Return a warning for each contradicted value, under its name in a profile."""
-    found = {}
+def contradicted_values(recording: Recording, match: Match, measured: CameraProfile) -> dict[str, Note]:
+    """Return a warning for each known value that the `measured` profile of a match contradicts, under its name."""
+    known, stated, found = recording.camera, recording.stated, {}
     tolerances = TOLERANCES | {"focal_px": FOCAL_REL_TOLERANCE * known.value("focal_px")}
     for name, tolerance in tolerances.items():
         if name not in known.values or name not in measured.values:
             continue
-        given, fitting = known.values[name], measured.values[name]
+        given, fitting = known.values[name], _focal_alone(match) if name == "focal_px" else measured.values[name]
         is_other_axis = name == "readout_ms" and known.readout_axis != measured.readout_axis
         if is_other_axis or _differ(given, fitting, tolerance):
             is_option = name == "readout_ms" and stated.readout_s is not None
@@ -82,10 +87,17 @@ def contradicted_timing(recording: Recording, error: Known, allowance_s: float) 
 
 def contradicted_focal(match: Match, focal_px: float | None) -> tuple[Note, ...]:
     """Return a warning if the fit has left a given focal length far behind."""
-    fitting = Known(match.sync.focal_px, match.sync.std.get("focal_px", 0.0))
+    fitting = _focal_alone(match)
     if focal_px is None or not _differ(Known(focal_px), fitting, FOCAL_REL_TOLERANCE * focal_px):
         return ()
     return (contradiction(Option("--focal", focal_px), f"{fitting.value:.0f}"),)
+
+
+def _focal_alone(match: Match) -> Known:
+    """Return the fitted focal length, with the error that it has for a comparison with the true one."""
+    sync = match.sync
+    ois_std_px = OIS_FOCAL_REL_STD * sync.focal_px / sqrt(tracked_s(match)) if sync.ois_model else 0.0
+    return Known(sync.focal_px, hypot(sync.std.get("focal_px", 0.0), ois_std_px))
 
 
 def _differ(first: Known, second: Known, tolerance: float) -> bool:

@@ -83,7 +83,7 @@ def _match_known_camera(recording: Recording, assumed: Match | None) -> Match:
         return informed
 
     measured = measured_profile(independent, recording)
-    warnings = contradicted_values(recording.camera, measured, recording.stated)
+    warnings = contradicted_values(recording, independent, measured)
     camera = without_values(recording.camera, warnings)
     if warnings:
         informed = _fit_with_priors(replace(recording, camera=camera))
@@ -106,7 +106,7 @@ def _confirms(independent: Match, assumed: Match, recording: Recording) -> bool:
     if has_ois or not _is_measured(independent) or sync.axes != assumed.sync.axes:
         return False
     is_explained = sync.evidence.explained_shake >= SECOND_CHANCE_SHAKE_MIN
-    warnings = contradicted_values(recording.camera, measured_profile(independent, recording), recording.stated)
+    warnings = contradicted_values(recording, independent, measured_profile(independent, recording))
     return is_explained and not warnings and not contradicted_focal(independent, assumed.sync.focal_px)
 
 

@@ -50,8 +50,7 @@ def measured_profile(match: Match, recording: Recording) -> CameraProfile:
     has_axes = 0 < max(rotation_std_deg) < AXES_STD_MAX_DEG and not match.of_image
     if has_axes:
         if sync.ois_model:
-            tracked_s = len(np.unique(match.tracks.pair)) * match.tracks.interval_s
-            rotation_std_deg[2] = float(np.hypot(rotation_std_deg[2], OIS_ROLL_STD_DEG / np.sqrt(tracked_s)))
+            rotation_std_deg[2] = float(np.hypot(rotation_std_deg[2], OIS_ROLL_STD_DEG / np.sqrt(tracked_s(match))))
         values.update(zip(MISALIGNMENT, map(Known, misalignment_deg, rotation_std_deg, strict=True), strict=True))
     held = {"readout_ms" if name == "readout_s" else name for name in sync.unobservable}  # they repeat their priors
     values = {name: known for name, known in values.items() if name not in held and _is_determined(name, known)}
@@ -69,6 +68,11 @@ def measured_profile(match: Match, recording: Recording) -> CameraProfile:
         shift_origin(recording.camera, recording.log) if has_shift else None,
         (_clip(match, recording.log),),
     )
+
+
+def tracked_s(match: Match) -> float:
+    """Return the duration of the frame pairs that have matches, and at least that of one pair."""
+    return max(len(np.unique(match.tracks.pair)), 1) * match.tracks.interval_s
 
 
 def contains_clip(profile: CameraProfile, measured: CameraProfile) -> bool:
