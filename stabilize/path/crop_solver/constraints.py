@@ -75,9 +75,10 @@ def soft_ranges(data: SolverInput, frames: slice) -> Iterator[SoftRange]:
         return
     framing, parameters = data.framing, data.parameters.framing
     output = output_span(data.camera.geometry, data.output_margin)
+    softness = parameters.reframed_box_softness if any(data.output_margin) else parameters.box_softness
     for axis, component in enumerate((X, Y)):
         middle, slack = framing.middle[frames, axis], -framing.half[frames, axis]
-        yield SoftRange(component, middle, slack, parameters.box_weight, parameters.box_softness, output[axis])
+        yield SoftRange(component, middle, slack, parameters.box_weight, softness, output[axis])
         if any(data.output_margin):
             yield SoftRange(component, middle, framing.slack_max[frames, axis], parameters.corridor_weight)
             yield SoftRange(component, middle, 0, parameters.corridor_middle_weight / span[axis], span[axis])

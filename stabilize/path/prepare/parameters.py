@@ -139,6 +139,8 @@ class FramingParameters:
     """Weight of the distance by which the box leaves the window."""
     box_softness: float = 0.01
     """Distance below which that cost is quadratic, so that it sets in without a jerk."""
+    reframed_box_softness: float = 0.03
+    """The same for a reframed output, whose box is not smoothed and so meets the window at speed."""
     wobble_room: float = 0.01
     """Further room at the frame's edge, which the correction of wobble needs."""
     passing_speeds: tuple[float, float] = (0.4, 0.7)
