@@ -355,8 +355,10 @@ def _library_options(library: str, hdr: Hdr | None) -> dict[str, str]:
         return {
             "svtav1-params": ":".join(_hdr_params(hdr, "mastering-display={}", "content-light={},{}", 50000, 10000))
         }
-    if library == "libx264" and hdr:
-        return {"x264-params": ":".join(_hdr_params(hdr, "mastering-display={}", "cll={},{}", 1, 1))}
+    if library == "libx264":
+        # Without cpu-independent, x264's AVX-512 code reads uninitialised memory, and each run may give other pixels.
+        params = ["cpu-independent=1", *_hdr_params(hdr, "mastering-display={}", "cll={},{}", 1, 1)]
+        return {"x264-params": ":".join(params)}
     return {}
 
 

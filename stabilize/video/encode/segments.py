@@ -10,7 +10,7 @@ import os
 import struct
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from itertools import pairwise
 from pathlib import Path
 from typing import Any, BinaryIO, get_args
@@ -192,9 +192,6 @@ def _reorder_delay(times: NDArray[np.int64]) -> int:
 @contextmanager
 def _open_encoder(plan: OutputPlan) -> Iterator[FrameEncoder]:
     """Open the encoder of a plan without a file."""
-    if plan.encoding.encoder.library == "libx264":
-        # With AVX-512, x264's output otherwise depends on what the process did before, so a resumed run would differ.
-        plan = replace(plan, encoding=plan.encoding.with_x264_param("cpu-independent=1"))
     with open_output(io.BytesIO(), plan.info, plan.container) as output:
         encoder = FrameEncoder(output, plan)
         encoder.open_device(same_headers=True)

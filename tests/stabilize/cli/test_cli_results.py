@@ -4,6 +4,8 @@ import json
 import os
 import pty
 import re
+import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from fractions import Fraction
 from pathlib import Path
@@ -142,7 +144,6 @@ def test_the_default_output_is_beside_the_input_in_a_container_that_can_hold_the
 
 
 def test_analyse_and_render_give_the_output_of_run(clip, cli):
-    # Lossless, because on processors with AVX-512 x264 does not always encode the same frames to the same bytes.
     motion, run, stages = clip.with_name("m.npz"), clip.with_name("run.mkv"), clip.with_name("stages.mkv")
     report = json.loads(cli("analyse", clip, "-o", motion, "--json").out)
     assert report["frames"] == 12 and sum(report["pairs"].values()) == 11
@@ -151,6 +152,18 @@ def test_analyse_and_render_give_the_output_of_run(clip, cli):
     with av.open(str(run)) as run_output, av.open(str(stages)) as stages_output:
         pairs = zip(run_output.decode(video=0), stages_output.decode(video=0), strict=True)
         assert all((a.to_ndarray() == b.to_ndarray()).all() and a.pts == b.pts for a, b in pairs)
+
+
+@pytest.mark.slow
+def test_the_output_does_not_depend_on_what_the_heap_held(clip):
+    outputs = []
+    for fill in ("1", "200"):  # glibc fills each allocation with the complement of this byte
+        output = clip.with_name(f"{fill}.mp4")
+        command = [sys.executable, "-m", "stabilize", "run", clip, "-o", output, "-q"]
+        subprocess.run(command, env=os.environ | {"MALLOC_PERTURB_": fill}, check=True)
+        with av.open(str(output)) as container:
+            outputs.append([frame.to_ndarray() for frame in container.decode(video=0)])
+    np.testing.assert_array_equal(*outputs)
 
 
 @pytest.mark.slow
