@@ -54,7 +54,7 @@ def pictures() -> list[Any]:
 def assert_same(found: Any, name: str) -> None:
     with np.load(NETS / "vectors.npz") as data:
         expected = data[name]
-    assert np.abs(found[0].numpy() - expected).max() < DIFFERENCE_MAX * np.abs(expected).max()
+    assert np.abs(found[0].cpu().numpy() - expected).max() < DIFFERENCE_MAX * np.abs(expected).max()
 
 
 @needs_vectors
