@@ -105,6 +105,8 @@ class MotionParameters:
     """Time for which it must stay there."""
     settled_s: float = 3.0
     """Time of rest over which that distance grows to twice its value."""
+    mesh_fade_px: float = 0.1
+    """RMS displacement of the frame in 1/30 s at which half of the mesh is kept."""
     duplicate_px: float = 0.08
     """Mean displacement of the tracks below which a frame may be a duplicate."""
 

@@ -1,6 +1,8 @@
 """Set the motion of a still camera to exactly zero, so that tracking noise does not warp a tripod shot.
 
 The test applies to the sum of the motion over a time, because a limit for single pairs would hide a slow drift.
+Parallax and wobble come from the camera's motion. So the mesh of a camera that hardly moves fades out too: all that it
+can show is something else that moves.
 """
 
 from collections import deque
@@ -8,12 +10,13 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import Float, MotionModel
+from stabilize.core import Float, MotionModel, PairMotion
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
 from stabilize.geometry.grid import node_points
 from stabilize.geometry.similarity import Complex, complex_points
 from stabilize.motion.fitting.mesh import flat_mesh
 from stabilize.motion.fitting.models import transfer
+from stabilize.motion.fitting.smoother import mean_squared_displacement
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.parameters import MotionParameters
 
@@ -25,7 +28,7 @@ class StillFilter:
         half_extent: Half the width and half the height of the frame, in units.
         pixel: The side of a pixel of the analysed frames, in units.
         tick_s: The time base, in seconds per unit of the timestamps.
-        parameters: Gives `still_px`, `still_s` and `settled_s`.
+        parameters: Gives `still_px`, `still_s`, `settled_s` and `mesh_fade_px`.
         look_ahead: Number of later frames that each frame waits for at 30 fps. It grows with the frame rate.
     """
 
@@ -40,6 +43,8 @@ class StillFilter:
         self.look_ahead = self._reference_look_ahead = look_ahead
         self._rate = RateMeter(tick_s)
         self._half_extent, self._tolerance = half_extent, parameters.still_px * pixel
+        self._mesh_fade = parameters.mesh_fade_px * pixel
+        self._mean_squared_speed = 0.0  # moving average over `still_s`, in units per 1/30 s
         self._still_s, self._tick_s = parameters.still_s, tick_s
         self._waiting: deque[FrameMotion] = deque()
         # The timestamp, the flow at the sample points, and the noise of each pair in the last `still_s`.
@@ -50,8 +55,12 @@ class StillFilter:
 
     def push(self, frame: FrameMotion) -> list[FrameMotion]:
         """Add a frame, and return those that are final now."""
-        self._waiting.append(frame)
         rate_factor = self._rate.push(frame.pts)
+        self._waiting.append(frame)
+        if frame.motion is not None and frame.motion.measured:
+            rate = -np.expm1(-REFERENCE_INTERVAL_S / rate_factor / self._still_s)
+            squared_speed = _squared_displacement(frame.motion) * rate_factor**2
+            self._mean_squared_speed += rate * (squared_speed - self._mean_squared_speed)
         self.look_ahead = round(self._reference_look_ahead * rate_factor)
         if self._is_still(frame, rate_factor):
             since = self._window[0][0]
@@ -60,11 +69,23 @@ class StillFilter:
                 self._still_since = frame.pts
         else:
             self._still_since = None
-        return [self._waiting.popleft() for _ in range(len(self._waiting) - self.look_ahead)]
+        return [self._with_faded_mesh(self._waiting.popleft()) for _ in range(len(self._waiting) - self.look_ahead)]
 
     def finish(self) -> list[FrameMotion]:
         """Return the frames that are waiting."""
-        return [self._waiting.popleft() for _ in range(len(self._waiting))]
+        return [self._with_faded_mesh(self._waiting.popleft()) for _ in range(len(self._waiting))]
+
+    def _with_faded_mesh(self, frame: FrameMotion) -> FrameMotion:
+        """Return the frame with its mesh scaled down as far as the camera hardly moves, in it and around it.
+
+        A camera that only pauses for a frame keeps its mesh, because a gap in the parallax would be a jerk.
+        """
+        motion = frame.motion
+        if motion is None or frame.row_term is not None:  # Vibrating rows move although their mean does not.
+            return frame
+        squared_speed = max(_squared_displacement(motion), self._mean_squared_speed)
+        gain = squared_speed / (squared_speed + self._mesh_fade**2) if squared_speed else 0.0
+        return replace(frame, motion=replace(motion, mesh=(gain * motion.mesh).astype(np.float16)))
 
     def _is_still(self, frame: FrameMotion, rate_factor: float) -> bool:
         """Return whether the camera was still in the window that ends with this frame.
@@ -108,6 +129,11 @@ class StillFilter:
         """
         points = node_points((4, 4), self._half_extent) * 0.8
         return complex_points(transfer(H_next_prev, points) - points)
+
+
+def _squared_displacement(motion: PairMotion) -> float:
+    """Return the mean squared displacement of the frame by a pair's homography, in units."""
+    return mean_squared_displacement((motion.H_next_prev - np.eye(3)).ravel())
 
 
 def _without_motion(frame: FrameMotion) -> FrameMotion:

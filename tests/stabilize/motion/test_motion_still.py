@@ -1,13 +1,18 @@
 """A camera on a tripod is exactly still, except while it really moves. The frames are rendered at known offsets."""
 
+from dataclasses import replace
 from fractions import Fraction
 
 import cv2
 import numpy as np
 import pytest
 
-from stabilize.core import PairStatus
+from stabilize.core import MotionModel, PairMotion, PairStatus
 from stabilize.motion.estimate import estimate_motion
+from stabilize.motion.fitting.still import StillFilter
+from stabilize.motion.observation import FrameMotion
+from stabilize.motion.parameters import PARAMETERS
+from stabilize.motion.stage import push_all
 from stabilize.motion.stream import MotionStream
 from stabilize.settings import MotionConfig
 from tests.stabilize.motion.noisy_camera import (
@@ -98,3 +103,15 @@ def test_a_long_rest_outweighs_a_fraction_of_a_pixel_but_not_a_bump():
     steps_px = measured(filmed(offsets))[1]
     assert not steps_px[:120].any()
     assert np.abs(steps_px - np.diff(offsets, axis=0))[123:].max() < 0.2
+
+
+@pytest.mark.parametrize("fps", [30, 120])
+@pytest.mark.parametrize(("speed_px_s", "kept"), [(0.6, 0), (60, 1)], ids=["creeping", "panning"])
+def test_only_a_camera_that_moves_has_a_mesh(speed_px_s, kept, fps):
+    pixel, mesh = 2 / WIDTH, np.full((10, 17, 2), 0.001, np.float16)
+    H = np.eye(3) + np.outer((speed_px_s / fps * pixel, 0, 0), (0, 0, 1))
+    motion = PairMotion(PairStatus.OK, MotionModel.HOMOGRAPHY, H, mesh, coverage=1.0, residual=0.0, error=0.0)
+    stage = StillFilter(GEOMETRY.half_extent, pixel, 1 / fps, replace(PARAMETERS, still_px=0), look_ahead=0)
+    last = push_all(stage, [FrameMotion(pts, 1.0, motion) for pts in range(20)], True)[-1].motion
+    np.testing.assert_array_equal(last.H_next_prev, H)
+    assert last.mesh / mesh == pytest.approx(kept, abs=0.05)
