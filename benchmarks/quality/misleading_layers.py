@@ -18,6 +18,7 @@ import sys
 from collections.abc import Sequence
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import asdict, dataclass
+from functools import partial
 from itertools import islice
 from multiprocessing import get_context
 from pathlib import Path
@@ -28,6 +29,7 @@ from scipy.ndimage import map_coordinates
 
 from stabilize.core import StablePath
 from stabilize.handover.maps import input_size, invert_map, output_size, warp_map
+from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.pipeline.route import solve_motion
 from stabilize.runtime.parallel import prepare_process
 
@@ -36,7 +38,7 @@ from ..judge import Float, Gray, frames, smooth
 from ..study import TEXT, Results, Study, finite_median, table
 from .corpus.clips import cut_of
 from .disturbances import RATE, Footage
-from .robustness import CLEAN_MARGIN_PX, analyse_encoded, encode
+from .robustness import CLEAN_MARGIN_PX, add_set_option, analyse_encoded, encode, parameters_of
 from .world.paths import affine_maps, camera_path
 from .world.things import THINGS
 
@@ -152,11 +154,11 @@ def film_case(case: Case) -> Filmed:
     return Filmed(video, clean_video, points)
 
 
-def measure_case(case: Case) -> Result:
+def measure_case(case: Case, parameters: MotionParameters = PARAMETERS) -> Result:
     """Stabilise the two videos of a case."""
     filmed = film_case(case)
     after, clean = (
-        output_unsteadiness(filmed.points, solve_motion(analyse_encoded(video)).path)
+        output_unsteadiness(filmed.points, solve_motion(analyse_encoded(video, parameters)).path)
         for video in (filmed.video, filmed.clean_video)
     )
     return Result(unsteadiness(filmed.points), after, clean)
@@ -219,11 +221,13 @@ def main(arguments: Sequence[str]) -> None:
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--only", nargs="+", choices=FAMILIES, default=list(FAMILIES), metavar="FAMILY")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="processes (default: %(default)s)")
+    add_set_option(parser)
     args = parser.parse_args(arguments)
+    measure = partial(measure_case, parameters=parameters_of(parser, args.set))
     cases = [Case(family, args.clips, args.seed, index) for family in args.only for index in range(args.cases)]
     results: dict[str, list[object]] = {family: [] for family in args.only}
     with ProcessPoolExecutor(args.jobs, get_context("spawn"), prepare_process) as pool:
-        for case, result in zip(cases, pool.map(measure_case, cases), strict=True):
+        for case, result in zip(cases, pool.map(measure, cases), strict=True):
             print(f"{case.family:12} {case.index:2} {case.camera:6} {result}", flush=True)
             results[case.family].append(asdict(result))
     print(outcome_table(results))

@@ -20,6 +20,7 @@ Choose parameters with `--clips tuning`, and report `--clips published` with a s
 import json
 import os
 import sys
+from argparse import ArgumentParser
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
@@ -327,6 +328,25 @@ def apply_assignment(parameters: Any, assignment: str) -> Any:
     return replace(parameters, **{name: value})
 
 
+def add_set_option(parser: ArgumentParser) -> None:
+    """Add the option whose values `parameters_of` takes."""
+    parser.add_argument(
+        "--set",
+        nargs="+",
+        default=[],
+        metavar="NAME=VALUE",
+        help="change fields of MotionParameters, such as inlier_px=1 mesh.stiffness=3 classifier.rider_range=0.3,0.7",
+    )
+
+
+def parameters_of(parser: ArgumentParser, assignments: Sequence[str]) -> MotionParameters:
+    """Return the default parameters with the assignments of `--set`. A wrong one ends the program."""
+    try:
+        return reduce(apply_assignment, assignments, PARAMETERS)
+    except ValueError as error:
+        parser.error(f"--set: {error}")
+
+
 def main(arguments: Sequence[str]) -> int:
     """Print each case and tables; return 0 if 90 % pass and none is worse than its input without a warning."""
     parser = make_parser("quality.robustness", __doc__)
@@ -338,18 +358,9 @@ def main(arguments: Sequence[str]) -> int:
     )
     parser.add_argument("--only", nargs="+", choices=DISTURBANCES, metavar="NAME", help="run only the cases with these")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="processes (default: %(default)s)")
-    parser.add_argument(
-        "--set",
-        nargs="+",
-        default=[],
-        metavar="NAME=VALUE",
-        help="change fields of MotionParameters, such as inlier_px=1 mesh.stiffness=3 classifier.rider_range=0.3,0.7",
-    )
+    add_set_option(parser)
     args = parser.parse_args(arguments)
-    try:
-        parameters = reduce(apply_assignment, args.set, PARAMETERS)
-    except ValueError as error:
-        parser.error(f"--set: {error}")
+    parameters = parameters_of(parser, args.set)
     cases = [replace(one, fps=fps) for one in draw_cases(CLIPS[args.clips], args.cases, args.seed) for fps in args.fps]
     results = []
     chosen = [one for one in cases if {*one.disturbances} & {*(args.only or DISTURBANCES)}]

@@ -1,1 +1,1 @@
-"""Train the layer classifier on shots with known camera motion."""
+"""Draw things in front of a scene, and move them and the camera along random paths."""

@@ -275,6 +275,53 @@ def caustics(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     return sheets
 
 
+def scrolling_page(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A recording of a screen: text that scrolls in bursts below a toolbar, and often beside a panel."""
+    count, (height, width) = len(camera), texture.shape
+    outline = np.zeros(texture.shape, np.float32)
+    outline[round(rng.uniform(0.1, 0.22) * height) :, round(max(rng.uniform(-0.3, 0.25), 0) * width) :] = 1
+    is_scrolling = (np.arange(count) + rng.integers(30)) % rng.integers(8, 30) < rng.integers(2, 8)
+    direction = np.where(np.arange(count) < rng.integers(2 * count), 1, -1) * rng.choice([-1, 1])
+    path = np.outer(np.cumsum(is_scrolling * direction) * rng.integers(2, 12), (0, 1, 0, 0)).astype(float)
+    page = _text(texture, rng) if rng.random() < 0.7 else texture
+    return [Sheet(_text(texture, rng), 1 - outline, camera), Sheet(page, outline, camera + path, camera)]
+
+
+def split_screen(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Another, shakier video in one half of the frame."""
+    is_first_half = np.indices(texture.shape)[axis := int(rng.random() < 0.75)] < texture.shape[axis] / 2
+    outline = np.asarray(is_first_half == bool(rng.integers(2)), np.float32)
+    sway_px = max(float(camera[:, :2].std(axis=0).max()), 3) * rng.uniform(2, 4)
+    return [Sheet(texture, outline, wander(len(camera), rng, sway_px, sway_px * rng.uniform(0.2, 0.6)), 0 * camera)]
+
+
+def moon(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A black disc that slowly crosses the middle of the scene, and so changes the shape of a bright object there."""
+    y, x = np.indices(texture.shape) - np.array(texture.shape)[:, None, None] / 2
+    radius_px = rng.uniform(0.1, 0.25) * min(texture.shape)
+    centre_x, centre_y = rng.normal(0, 0.8 * radius_px, 2)
+    outline = np.asarray((radius_px - np.hypot(x - centre_x, y - centre_y)).clip(0, 1), np.float32)
+    return [Sheet(np.zeros_like(texture), outline, camera + glide(len(camera), rng, log_uniform(rng, 0.2, 1.5)))]
+
+
+def frozen_blocks(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """Plain areas in which an encoder has left its faint blocks in place."""
+    blocks = rng.normal(rng.uniform(40, 200), rng.uniform(0.7, 3), np.array(texture.shape) // 8)
+    luma = np.asarray(cv2.resize(blocks, texture.shape[::-1], interpolation=cv2.INTER_NEAREST), np.float32)
+    patches = smooth_noise(texture, rng.uniform(60, 160), rng)
+    return [Sheet(luma, np.asarray(patches < np.quantile(patches, rng.uniform(0.4, 0.8)), np.float32), 0 * camera)]
+
+
+def _text(like: Gray, rng: Generator) -> Gray:
+    """Return a page of random letters, dark on bright or the other way round."""
+    paper, ink = rng.permutation([int(rng.integers(200, 256)), int(rng.integers(80))]).tolist()
+    page, line_px = np.full_like(like, paper), int(rng.integers(12, 26))
+    for baseline in range(line_px, len(page), line_px):
+        line = "".join(rng.choice(list("abcdefghkmnoprstuw    "), rng.integers(15, 90)))
+        cv2.putText(page, line, (8, baseline), cv2.FONT_HERSHEY_SIMPLEX, line_px / 38, ink, 1, cv2.LINE_AA)
+    return page
+
+
 def _waving(count: int, rng: Generator) -> Float:
     """Return the path of something that is moved to and fro, regularly or not."""
     if rng.random() < 0.4:
@@ -344,7 +391,7 @@ def _band(like: Gray, rng: Generator, cover_min: float, cover_max: float) -> Ima
 
 THINGS: dict[str, tuple[Thing, float, float]] = {
     **{draw.__name__: (draw, 0.0, 0.0) for draw in (caustics, smooth_display, shaky_display, plants, crowd)},
-    **{draw.__name__: (draw, 0.0, 0.0) for draw in (large_object, held_object)},
+    **{draw.__name__: (draw, 0.0, 0.0) for draw in (large_object, held_object, scrolling_page, split_screen, moon)},
     "screen": (screen, 0.4, 0.0),
     "train": (train, 1.2, 0.15),
     "vehicle": (vehicle, 0.5, 0.2),
@@ -358,96 +405,12 @@ THINGS: dict[str, tuple[Thing, float, float]] = {
     "cockpit": (cockpit, 0.8, 0.7),
     "graphics": (graphics, 0.8, 0.4),
     **{draw.__name__: (draw, 0.0, 0.0) for draw in (ticker, clouds, close_person, drops, dashboard, page, logo)},
-    "windscreen": (windscreen, 0.0, 0.0),
+    **{draw.__name__: (draw, 0.0, 0.0) for draw in (windscreen, frozen_blocks)},
 }
 """From back to front: each thing, its relative frequency, and how often it is put before a recorded camera motion
 instead of a generated one. These are the classifier's priors: mounts mostly travel, and trains mostly pass tripods."""
 
 RIDERS = (
     *("net", "dirty glass", "mount", "cockpit", "graphics", "ticker", "drops", "dashboard", "page", "logo"),
-    *("held_object", "windscreen"),
+    *("held_object", "windscreen", "frozen_blocks"),
 )
-
-RARE_SHOTS: tuple[tuple[str, list[str]], ...] = (
-    *((camera, []) for camera in ("tripod", "stand", "gimbal", "hand")),
-    ("stand", ["graphics"]),
-    ("hand", ["cockpit"]),
-    ("stand", ["ticker"]),
-    ("stand", ["graphics"]),
-    ("hand", ["ticker"]),
-    ("hand", ["dirty glass", "mount"]),
-    ("hand", ["dirty glass", "cockpit"]),
-    ("hand", ["net", "mount"]),
-    ("tripod", ["net", "vehicle"]),
-    ("tripod", ["dirty glass", "object"]),
-    ("tripod", ["foliage"]),
-)
-"""Kinds of camera, and things, that hardly ever meet by chance. They get shots of their own."""
-
-HARD_SHOTS: tuple[tuple[str, list[str]], ...] = (
-    *((camera, [thing]) for camera in ("jitter", "stand", "hand", "recorded") for thing in ("dashboard", "logo")),
-    *((camera, ["drops"]) for camera in ("tripod", "hand", "recorded", "recorded")),
-    *((camera, ["clouds"]) for camera in ("tripod", "stand", "jitter")),
-    *((camera, ["page"]) for camera in ("hand", "recorded")),
-    *(("recorded", [thing, "logo"]) for thing in ("object", "subject", "vehicle")),
-    ("jitter", []),
-    ("stand", ["ticker"]),
-    ("hand", ["cockpit"]),
-    ("hand", ["subject"]),
-    ("hand", ["drops", "dashboard"]),
-    ("tripod", ["dirty glass"]),
-    ("stand", ["dirty glass"]),
-    ("tripod", ["net"]),
-    ("tripod", ["object"]),
-)
-"""Situations that resemble each other although their backgrounds differ, and therefore need many examples."""
-CLOSE_SHOTS: tuple[tuple[str, list[str]], ...] = (
-    *((camera, ["close_person"]) for camera in ("tripod", "tripod", "stand", "jitter", "hand", "recorded", "recorded")),
-    *((camera, ["page"]) for camera in ("hand", "recorded")),
-    ("stand", ["vehicle"]),
-    ("stand", ["dashboard"]),
-)
-"""The same for things that hide most of the scene."""
-ABSTRACT_SHOTS: tuple[tuple[str, list[str]], ...] = (
-    *(("hand" if camera == "recorded" else camera, names) for camera, names in HARD_SHOTS + CLOSE_SHOTS),
-    *(("hand", [thing]) for thing in ("cockpit", "cockpit", "cockpit", "mount", "clouds", "vehicle")),
-    *(("tripod", [thing]) for thing in ("object", "train", "foliage", "vehicle", "close_person")),
-    *(("stand", [thing]) for thing in ("cockpit", "close_person")),
-    ("jitter", ["graphics"]),
-)
-OUTLINED_SHOTS: tuple[tuple[str, list[str]], ...] = (
-    *((camera, ["smooth_display"]) for camera in ("tripod", "tripod", "tripod", "hand", "braced", "stand")),
-    *((camera, ["shaky_display"]) for camera in ("hand", "hand", "braced", "braced", "braced", "recorded")),
-    *((camera, ["large_object"]) for camera in ("tripod", "hand", "braced", "recorded")),
-    *((camera, ["held_object"]) for camera in ("hand", "braced", "recorded")),
-    *((camera, [thing]) for camera in ("tripod", "hand", "braced") for thing in ("crowd", "plants")),
-    *((camera, ["caustics"]) for camera in ("tripod", "braced")),
-    *(("braced", [thing]) for thing in ("dashboard", "net", "dirty glass", "mount")),
-    ("tripod", ["shaky_display"]),
-    ("tripod", ["vehicle"]),
-    ("braced", []),
-    ("recorded", ["cockpit"]),
-    ("hand", ["cockpit"]),
-    ("hand", ["page"]),
-)
-"""Things that often have more corners than the scene, so that their outline and the way they move must tell them from
-it, and the riders that resemble them."""
-VEILED_SHOTS: tuple[tuple[str, list[str]], ...] = (
-    *((camera, [thing]) for camera in ("braced", "braced", "hand", "tripod") for thing in ("caustics", "net")),
-    *((camera, ["dirty glass"]) for camera in ("braced", "hand", "tripod")),
-    *(("recorded", [thing]) for thing in ("caustics", "net")),
-    *((camera, [thing]) for camera in ("tripod", "braced") for thing in ("foliage", "plants", "crowd")),
-)
-"""Things that are spread thinly over the whole scene, and are all that can be tracked where it is plain; and things in
-the scene that are scattered like them."""
-VEHICLE_SHOTS: tuple[tuple[str, list[str]], ...] = (
-    *((camera, ["windscreen"]) for camera in ("braced", "braced", "braced", "hand", "stand", "recorded")),
-    ("braced", ["cockpit"]),
-)
-"""Views from a vehicle that does not travel, which resemble a tripod before something large."""
-VIBRATING_SHOTS: tuple[tuple[str, list[str]], ...] = (
-    *((camera, []) for camera in ("tripod", "tripod", "braced", "braced", "hand", "gimbal", "recorded")),
-    *(("tripod", ["plants"]), ("braced", ["plants"]), ("hand", ["mount"])),
-    ("recorded", ["mount"]),
-)
-"""Views through a vibrating rolling shutter, whose bands of rows resemble a rattling mount, and real mounts."""

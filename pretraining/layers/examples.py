@@ -8,23 +8,22 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 
+from benchmarks.quality.world.paths import log_uniform
+from benchmarks.quality.world.things import RIDERS
+from pretraining.layers.shots import RIGID_RECORDINGS, Shot
 from stabilize.core import Float32
 from stabilize.geometry.coherence import Gradients, coherence
 from stabilize.motion.layers.cell_flow import Cells, Flow, pair_cells
 from stabilize.motion.layers.classifier import BACKGROUND, MOVER, RIDER
-from stabilize.motion.layers.decision import BEST_FRACTION
 from stabilize.motion.layers.features import describe_cells
+from stabilize.motion.layers.decision import BEST_FRACTION
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import prepare_view
 
-from .paths import log_uniform
-from .shots import RECORDED_SHOTS, RIGID_RECORDINGS, Shot, generate_shot, recorded_shot
-from .things import RIDERS
-
 COHERENCE_STEPS = PARAMETERS.classifier.coherence_steps
-GENERATED_WINDOWS, RECORDED_WINDOWS = 6, 63  # examples of each shot; only the recordings have real parallax
+GENERATED_WINDOWS, RECORDED_WINDOWS = 5, 40  # examples of each shot; only the recordings have real parallax
 WINDOW_STEPS = (12, 24, 36, 48, 60, 72, 72, 72)
 # The error of a match is measured in the sum of these px, standard errors and fraction of the background's motion.
 TOLERANCE = (0.06, 0.7, 0.06)
@@ -76,19 +75,10 @@ class Example(NamedTuple):
     """(a, 3) probability of each class."""
 
 
-class LabelledShot(NamedTuple):
-    """The examples of one shot."""
-
-    clip: str
-    things: tuple[str, ...]
-    examples: list[Example]
-
-
-def label_shot(number: int) -> LabelledShot:
-    """Return the examples of a generated shot, or for a negative number, of one of the recorded shots."""
-    shot = track_shot(recorded_shot(*RECORDED_SHOTS[number]) if number < 0 else generate_shot(number))
-    rng = np.random.default_rng(abs(number))
-    return LabelledShot(shot.clip, shot.things, [draw_example(shot, rng) for _ in range(shot.window_count)])
+def label_shot(shot: Shot, rng: Generator) -> list[Example]:
+    """Return the examples of a shot."""
+    tracked = track_shot(shot)
+    return [draw_example(tracked, rng) for _ in range(tracked.window_count)]
 
 
 def track_shot(shot: Shot) -> TrackedShot:

@@ -1,0 +1,1 @@
+"""Train the layer classifier on shots with known camera motion."""
