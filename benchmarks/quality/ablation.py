@@ -58,7 +58,7 @@ PARTS = {
     "layer classifier": Part("fit", "motion.layers.assignment.LayerAssigner._decide", _nothing, "mount"),
     "test of single matches for a rider": Part("fit", "motion.classifier.outlier_odds", 1, "net"),
     "memory of each track's layer": Part("fit", "motion.layers.model.LayerModel.observe_layers", _nothing, "occluder"),
-    "acceleration fit": Part("fit", "motion.fitting.pair.PairEstimator._fit_acceleration", _nothing, "occluder"),
+    "acceleration fit": Part("fit", "motion.fitting.two_fits.fit_acceleration", _nothing, "occluder"),
     "refit of a slanted plane": Part("fit", "motion.homography.refit_inlier_fraction", -1),
     "row term": Part("fit", "motion.vibration.outlier_fraction_min", 2, "row_vibration"),
     "test for a still camera": Part("fit", "motion.fitting.still.StillFilter._is_still", _nothing),

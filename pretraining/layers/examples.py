@@ -16,7 +16,7 @@ from stabilize.geometry.coherence import Gradients, coherence
 from stabilize.motion.layers.cell_flow import Cells, Flow, pair_cells
 from stabilize.motion.layers.classifier import BACKGROUND, MOVER, RIDER
 from stabilize.motion.layers.features import describe_cells
-from stabilize.motion.layers.decision import BEST_FRACTION
+from stabilize.motion.layers.window import BEST_FRACTION
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.tracking.tracks import follow_views

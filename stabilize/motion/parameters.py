@@ -93,8 +93,6 @@ class MotionParameters:
     that trust, a track that disagrees with the prediction is not marked as foreground."""
     steady_weight: float = 0.1
     """Least weight of a track in the mesh of the acceleration fit. Half of it is added to its weight in that fit."""
-    visible_weight_range: tuple[float, float] = (3.0, 10.0)
-    """Total weights of the background's tracks between which the fits cease to need a swaying foreground."""
     drift_ratio: float = 4.0
     """Factor on a direct fit's standard error in the smoother, for errors that its residuals do not show."""
     faint_px: float = 0.25

@@ -143,9 +143,7 @@ class MotionStream:
             yield DriftFilter(delays.drift_frames * is_whole, parameters, tick_s=tick_s)
         if config.overlays == "auto":
             shakes = config.scene == "shaking"
-            yield LayerAssigner(
-                tick_s, parameters, live=not is_whole, scene_shakes=shakes, keeps_pixels=config.reference
-            )
+            yield LayerAssigner(tick_s, parameters, live=not is_whole, scene_shakes=shakes, locks=config.reference)
         smoothed = delays.smoother_frames if budget is None else min(delays.live_smoother_frames, budget)
         yield CameraEstimator(geometry, tick_s, config, parameters, smoothed, observed=self._observed)
         if not config.reference:

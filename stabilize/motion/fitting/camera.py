@@ -111,20 +111,15 @@ class CameraEstimator:
         if view.is_duplicate:
             return replace(frame, motion=still_motion(self._mesh_shape), is_duplicate=True)
 
+        matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
         if view.assignment is not None:
+            matches = replace(matches, weight=matches.weight * view.assignment.camera_weight[cell])
             self._layers.exclude(view.assignment.foreground)
             ambiguity = 0.0 if self._is_scene_given else view.assignment.ambiguity
             frame = replace(frame, ambiguity=ambiguity, rattle=view.assignment.rattle, screen=view.assignment.screen)
-        matches, cell = weighted_matches(previous.corners, view.matches, self._parameters)
-        if view.assignment is not None and self._key_frames is not None:
-            # A locked view shows every drift, so a mover may not measure the acceleration either.
-            matches = replace(
-                matches, weight=matches.weight * np.maximum(1 - view.assignment.foreground[cell], 1e-3) ** 2
-            )
         interval_s = max(view.pts - previous.pts, 0) * self._tick_s
         scene_cells = _scene_cells(previous, view)
-        swaying = None if view.assignment is None else view.assignment.swaying
-        pair = TrackedPair(matches, cell, self._layers, scene_cells, interval_s, view.matches.ambiguity_px, swaying)
+        pair = TrackedPair(matches, cell, self._layers, scene_cells, interval_s, view.matches.ambiguity_px)
         background = self._layers.background[cell]  # a copy: measuring the pair updates the layers
         measurement = self._pair_estimator.measure(pair)
         if self._observed:

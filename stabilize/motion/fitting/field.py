@@ -14,7 +14,7 @@ from stabilize.geometry.similarity import Complex, complex_points, real_points
 from stabilize.motion.fitting.homography import RobustFit, WeightedMatches, best_similarity, fit_homography, squared
 from stabilize.motion.fitting.mesh import fit_mesh, mesh_shape
 from stabilize.motion.fitting.models import transfer
-from stabilize.motion.fitting.rows import RowTerm
+from stabilize.motion.fitting.rows import Vibration, fit_row_term
 from stabilize.motion.fitting.smoother import HOMOGRAPHY_ENTRIES
 from stabilize.motion.parameters import MotionParameters
 
@@ -56,41 +56,29 @@ class FieldFitter:
     Between consecutive frames both are small, and that freedom would let the fit follow parallax and subjects.
     """
 
-    def fit(
-        self,
-        matches: WeightedMatches,
-        vote: Float,
-        mesh_weight: Float,
-        rows: RowTerm | None = None,
-    ) -> Field | None:
+    def fit(self, matches: WeightedMatches, vote: Float, mesh_weight: Float) -> Field | None:
         """Return the motion whose inliers have the most votes, or None if no camera can move that way.
 
         Args:
             matches: The k matches.
             vote: (k,) the weight of each match in the choice between motions; it may be negative.
             mesh_weight: (k,) the weight of each match in the mesh; 0 for one that must not bend it.
-            rows: The detector of sensor vibration, which this call updates; None fits no row term, and does not
-                search for a slanted plane either.
         """
-        mesh = np.zeros((*mesh_shape(self.half_extent), 2))
-        row_term = None
-        radial = squared(matches.prev)[None] if self.has_mesh and self.spans_turn else None
-        keystone = self.parameters.turn_keystone if self.spans_turn else 0.0
-        residual = best_similarity(matches, vote, self.parameters)
-        global_fit = fit_homography(matches, residual, self.parameters, radial, keystone=keystone)
-        if radial is not None:
-            nodes = complex_points(node_positions(*mesh.shape[:2], self.half_extent))
-            mesh += real_points(global_fit.term * squared(nodes))
-        if rows is not None:
-            global_fit = self._extend_to_plane(matches, vote, global_fit)
-        if self.has_mesh and rows is not None and (vibration := rows.fit(matches, global_fit)):
-            global_fit, row_term = vibration
-            mesh += row_term
-        if not is_plausible_motion(global_fit.H_next_prev[None])[0]:
-            return None
-        if self.has_mesh:
-            mesh += self._fit_residual_mesh(matches, global_fit.residual, mesh_weight)
-        return Field(global_fit, mesh, row_term, self._agreement(matches, global_fit))
+        global_fit, radial_term = self._fit_global(matches, vote)
+        return self._with_mesh(matches, global_fit, mesh_weight, radial_term)
+
+    def fit_scene(
+        self, matches: WeightedMatches, vote: Float, mesh_weight: Float, before: Vibration
+    ) -> tuple[Field | None, Vibration]:
+        """Like `fit`, but allow for a slanted plane and a vibrating sensor. Also return `before` with this pair."""
+        global_fit, term = self._fit_global(matches, vote)
+        global_fit = self._extend_to_plane(matches, vote, global_fit)
+        rows = fit_row_term(matches, global_fit, before, self.half_extent, self.parameters) if self.has_mesh else None
+        vibration = before.after(None if rows is None else rows[1], self.parameters)
+        if rows is None or not vibration.is_confirmed:
+            return self._with_mesh(matches, global_fit, mesh_weight, term), vibration
+        global_fit, row_term = rows
+        return self._with_mesh(matches, global_fit, mesh_weight, term + row_term, row_term), vibration
 
     def split(self, vector: Float) -> tuple[Float, Float]:
         """Return the homography (3, 3) and the mesh (rows, cols, 2) of a motion in the form of `Field.vector`."""
@@ -102,6 +90,27 @@ class FieldFitter:
         xy = real_points(points)
         local_motion = sample(mesh[None], xy[None], self.half_extent)[0]
         return complex_points(transfer(H_next_prev, xy) + local_motion)
+
+    def _fit_global(self, matches: WeightedMatches, vote: Float) -> tuple[RobustFit, Float]:
+        """Return the homography, and its radial term as a mesh (rows, cols, 2), which is flat unless `spans_turn`."""
+        mesh = np.zeros((*mesh_shape(self.half_extent), 2))
+        radial = squared(matches.prev)[None] if self.has_mesh and self.spans_turn else None
+        keystone = self.parameters.turn_keystone if self.spans_turn else 0.0
+        residual = best_similarity(matches, vote, self.parameters)
+        global_fit = fit_homography(matches, residual, self.parameters, radial, keystone=keystone)
+        if radial is not None:
+            nodes = complex_points(node_positions(*mesh.shape[:2], self.half_extent))
+            mesh += real_points(global_fit.term * squared(nodes))
+        return global_fit, mesh
+
+    def _with_mesh(
+        self, matches: WeightedMatches, fit: RobustFit, mesh_weight: Float, term: Float, row_term: Float | None = None
+    ) -> Field | None:
+        """Complete a global fit and its `term` (rows, cols, 2) with a mesh; None if no camera can move that way."""
+        if not is_plausible_motion(fit.H_next_prev[None])[0]:
+            return None
+        mesh = term + self._fit_residual_mesh(matches, fit.residual, mesh_weight) if self.has_mesh else term
+        return Field(fit, mesh, row_term, self._agreement(matches, fit))
 
     def _extend_to_plane(self, matches: WeightedMatches, vote: Float, fit: RobustFit) -> RobustFit:
         """Refit from a wide robust scale if most matches are outliers, and keep the result if it is much better.

@@ -17,15 +17,14 @@ import numpy as np
 from stabilize.core import Float32
 from stabilize.geometry.coherence import Gradients, coherence
 from stabilize.geometry.frame_rate import RateMeter
-from stabilize.motion.layers.cell_flow import Cells, join_steps, pair_cells
+from stabilize.motion.layers.cell_flow import TINY, Cells, join_steps, pair_cells
 from stabilize.motion.layers.classifier import BACKGROUND, MOVER, RIDER
 from stabilize.motion.layers.decision import WindowLayers, decide_layers
 from stabilize.motion.layers.overlays import overlay_regions
+from stabilize.motion.layers.rules import NEIGHBOURS, discount_sway
 from stabilize.motion.parameters import MotionParameters
 from stabilize.motion.tracking.corners import Corners
 from stabilize.motion.tracking.view import Assignment, View, without_pixels
-
-NEIGHBOURS = np.ones((3, 3), np.uint8)
 
 
 @dataclass(slots=True)
@@ -44,8 +43,8 @@ class _Pair:
 class LayerAssigner:
     """Passes views on with their `assignment`, at most `look_ahead` frames late; at once if it is `live`.
 
-    `tick_s` is the time base in seconds. `scene_shakes` says that no calm layer is the background. Unless
-    `keeps_pixels`, the views lose their images, which saves memory while they wait.
+    `tick_s` is the time base in seconds. `scene_shakes` says that no calm layer is the background. Unless the view
+    `locks` onto key frames, the views lose their images, which saves memory while they wait.
     """
 
     def __init__(
@@ -55,11 +54,11 @@ class LayerAssigner:
         *,
         live: bool,
         scene_shakes: bool = False,
-        keeps_pixels: bool = True,
+        locks: bool = False,
     ) -> None:
         self._rate, self._stride = RateMeter(tick_s), 1
         self._parameters, self._thresholds = parameters, parameters.classifier
-        self._live, self._scene_shakes, self._keeps_pixels = live, scene_shakes, keeps_pixels
+        self._live, self._scene_shakes, self._locks = live, scene_shakes, locks
         self._waiting: deque[tuple[View, _Pair | None]] = deque()
         self._previous: View | None = None
         self.latest: WindowLayers | None = None
@@ -76,7 +75,7 @@ class LayerAssigner:
         elif not view.is_duplicate:  # In a duplicate, everything stops at once, which would pass for shake.
             pair = self._add_pair(previous, view)
             view = replace(view, coherence=self._compare_gradients(view))
-        self._waiting.append((view if self._keeps_pixels else without_pixels(view), pair))
+        self._waiting.append((view if self._locks else without_pixels(view), pair))
         if self._live:
             period = self._thresholds.live_update_steps * self._stride
             if pair is not None and self._pair_count % period == period // 2:
@@ -161,9 +160,12 @@ class LayerAssigner:
         # Jello and tracking noise go to and fro too, and the classifier is unsure about them. But they have no inertia.
         is_body = is_apart * np.maximum(layers.inertia, other)
         swaying = (is_body * layers.sway).reshape(pair.corners.grid)
-        swaying = np.maximum(swaying, self._thresholds.outline_sway * cv2.dilate(swaying, NEIGHBOURS)).ravel()
+        background_weight = pair.cells["weight"].ravel() * (1 - rider) * (1 - other)
+        camera_weight = discount_sway(swaying, background_weight, self._thresholds)
+        if self._locks:  # A locked view shows every drift, so a mover may not measure the acceleration either.
+            camera_weight *= (1 - other) ** 2
         # The cells on a screen's outline belong to neither layer clearly, but would be enough for a subject.
         sliding = (is_apart * layers.sliding).reshape(pair.corners.grid)
         screen = np.asarray(cv2.dilate(sliding, NEIGHBOURS), np.float32)
-        assignment = Assignment(other, rider, layers.ambiguity, layers.rattle, swaying, screen)
+        assignment = Assignment(other, rider, layers.ambiguity, layers.rattle, np.maximum(camera_weight, TINY), screen)
         return replace(view, matches=matches, assignment=assignment)

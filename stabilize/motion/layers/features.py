@@ -1,6 +1,6 @@
 """Describe how the cells of the tracking grid move during a few seconds, as the input of `layers.classifier`.
 
-Nothing here is a decision. After any change, train the classifier again: `python -m benchmarks.quality.world --save`.
+Nothing here is a decision. After any change, train the classifier again: `python -m pretraining layers`.
 There are m steps (`layers.cell_flow`) and c cells, and lengths are pixels of the analysed frames.
 
 Evidence is collected per cell, because tracks merge or end under shake while a mount stays in its region.

@@ -55,7 +55,7 @@ class RiderParameters:
 
 @dataclass(frozen=True)
 class DoubtParameters:
-    """The choice of the calmer of two plausible layers (`layers.doubt`).
+    """The choice of the calmer of two plausible layers (`layers.rules`).
 
     A range gives the ends of a linear ramp. The values were chosen on the classifier's generated shots.
     """
@@ -78,7 +78,7 @@ class DoubtParameters:
 
 @dataclass(frozen=True)
 class ClassifierParameters:
-    """How the layer classifier is applied (`layers.assignment`, `layers.decision`).
+    """How the layer classifier is applied (`layers.assignment`, `layers.decision`, `layers.rules`).
 
     A step lasts about 1/30 s, and a range gives the ends of a linear ramp. The classifier was trained with the first
     two values. The others were chosen on the tuning clips of the corpus and of the robustness benchmark.
@@ -104,16 +104,16 @@ class ClassifierParameters:
     """Probabilities of a mover between which a match that sways or shows a screen loses its weight."""
     outline_sway: float = 0.5
     """Fraction of that loss which the neighbouring cells share, because their tracking windows may see both layers."""
+    visible_weight_range: tuple[float, float] = (3.0, 10.0)
+    """Total weights of the background's tracks between which the fits cease to need a swaying foreground."""
     best_odds_min: float = 4.0
     """Odds of background to which the most probable cells are raised, and all others by the same factor."""
     background_weight_min: float = 12.0
     """Total weight of matches that the background needs. The noise of a plain, compressed sky has 3 to 8."""
     ambiguity_range: tuple[float, float] = (0.15, 0.35)
     """Doubts about the most probable background cells between which the choice becomes ambiguous."""
-    calm_log_odds: float = 0.7
-    """Prior log odds of a still layer against a shaking one."""
     shaking_log_odds: float = 12.0
-    """Those of the shaking layer instead, if the user or a gyro log says that the scene shakes."""
+    """Log odds of a shaking layer against a still one, if the user or a gyro log says that the scene shakes."""
     straightness_range: tuple[float, float] = (0.6, 0.85)
     """Ratios of a mover's travel to the length of its path between which it ceases to sway. A train has almost 1."""
     parallax_range: tuple[float, float] = (0.25, 0.5)

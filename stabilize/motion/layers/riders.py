@@ -15,9 +15,10 @@ from stabilize.core import Float, Float32
 from stabilize.geometry.similarity import real_points
 from stabilize.geometry.smoothing import gaussian_mean
 from stabilize.motion.fitting.models import robust_weight
-from stabilize.motion.layers.cell_flow import TINY, Cells, Flow, affine_flow, blur_cells, flow_and_weight
+from stabilize.motion.layers.cell_flow import TINY, Flow, affine_flow, blur_cells
 from stabilize.motion.layers.classifier import BACKGROUND, RIDER
 from stabilize.motion.layers.parameters import RiderParameters
+from stabilize.motion.layers.window import Window
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +45,9 @@ class Separation:
     """Whether the classifier took the rider for the background."""
 
 
-def separate_rider(steps: Cells, prior: Float32, parameters: RiderParameters) -> Separation | None:
-    """Divide steps (m, rows, cols), given the classes' probabilities (3, c). None without two such layers."""
-    grid, rider_prior = steps.shape[1:], prior[RIDER]
-    flow, weight = flow_and_weight(steps)
+def separate_rider(window: Window, prior: Float32, parameters: RiderParameters) -> Separation | None:
+    """Divide the matches, given the classes' probabilities (3, c). None without two such layers."""
+    grid, flow, weight, rider_prior = window.grid, window.flow, window.weight, prior[RIDER]
     slowness = robust_weight(np.abs(flow), parameters.rattle_px)
     rider_flow = affine_flow(flow, weight * rider_prior**2 * slowness, grid)
     from_rider_px = np.abs(flow - rider_flow)

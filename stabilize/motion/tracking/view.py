@@ -40,11 +40,11 @@ class Assignment:
     """(rows * cols,) probability that it lies on something that rides with the camera."""
     ambiguity: float
     """From 0 to 1, how open it is which of two layers is the background."""
-    rattle: float = 0.0
+    rattle: float
     """Fraction of the frame that riders cover which move in it, unlike an overlay."""
-    swaying: Float32 | None = None
-    """(rows * cols,) how clearly a match shows foreground that moves to and fro, from 0 to 1."""
-    screen: Float32 | None = None
+    camera_weight: Float32
+    """(rows * cols,) factor on a match's weight in the camera fit alone. It may still show the subject."""
+    screen: Float32
     """(rows, cols) how clearly a cell shows a screen or a window in the scene, from 0 to 1."""
 
 

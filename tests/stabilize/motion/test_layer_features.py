@@ -5,9 +5,9 @@ import pytest
 
 from stabilize.motion.layers.cell_flow import CELL
 from stabilize.motion.layers.classifier import bundled_weights
-from stabilize.motion.layers.doubt import weigh_doubt
 from stabilize.motion.layers.features import FEATURE_NAMES, NOISE_PX, describe_cells
 from stabilize.motion.layers.parameters import DoubtParameters
+from stabilize.motion.layers.rules import prefer_calm_layer
 from stabilize.motion.tracking.corners import CELL_PX
 
 
@@ -64,6 +64,6 @@ def test_the_outline_is_found_to_move_with_the_layer_in_front(carries_outline, s
 def test_the_calmer_layer_is_preferred_only_in_doubt(inner, outer, outer_weight, amount):
     graph = inner_layer(carries_outline=False, outer_weight=outer_weight)
     background = np.where(graph.feature("resting_fraction") > 0.5, outer, inner)
-    doubt = weigh_doubt(graph, background, max(inner, outer), DoubtParameters())
-    assert doubt.amount == pytest.approx(amount, abs=0.01)
-    assert (np.sign(doubt.log_odds[[OUTER, INNER]]) == (amount, -amount)).all()
+    log_odds, doubt = prefer_calm_layer(graph, background, max(inner, outer), DoubtParameters())
+    assert doubt == pytest.approx(amount, abs=0.01)
+    assert (np.sign(log_odds[[OUTER, INNER]]) == (amount, -amount)).all()

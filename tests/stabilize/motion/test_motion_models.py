@@ -7,7 +7,7 @@ from stabilize.geometry.similarity import complex_points
 from stabilize.motion.fitting.field import FieldFitter
 from stabilize.motion.fitting.homography import WeightedMatches
 from stabilize.motion.fitting.models import affine, errors, homography, similarity, transfer
-from stabilize.motion.fitting.rows import RowTerm
+from stabilize.motion.fitting.rows import Vibration
 from stabilize.motion.fitting.smoother import OffsetSmoother
 from stabilize.motion.parameters import PARAMETERS
 
@@ -29,10 +29,13 @@ def points(H, count=300, seed=0, noise=NOISE):
     return prev, image[:, :2] / image[:, 2:] + rng.normal(0, 1, prev.shape) * np.reshape(noise, (-1, 1))
 
 
-def fit(prev, next_, noise=NOISE, rows=None):
+def fit(prev, next_, noise=NOISE, is_scene=False):
     weight = np.ones(len(prev))
     matches = WeightedMatches(complex_points(prev), complex_points(next_), weight * noise**2, weight, PIXEL)
-    return FieldFitter(EXTENT, PARAMETERS).fit(matches, weight, weight, rows)
+    fitter = FieldFitter(EXTENT, PARAMETERS)
+    if is_scene:
+        return fitter.fit_scene(matches, weight, weight, Vibration())[0]
+    return fitter.fit(matches, weight, weight)
 
 
 @pytest.mark.parametrize("name", TRUE)
@@ -60,7 +63,7 @@ def test_the_direct_fit_covers_a_road_and_not_only_its_horizon():
     is_far = prev[:, 1] < -0.3
     next_[is_far] = prev[is_far]
     assert fit(prev, next_, NOISE / 3).agreement.mean() < 0.5
-    assert fit(prev, next_, NOISE / 3, RowTerm(EXTENT, PARAMETERS)).agreement.mean() > 0.9
+    assert fit(prev, next_, NOISE / 3, is_scene=True).agreement.mean() > 0.9
 
 
 @pytest.mark.parametrize("shift_px", [1.5, 3, 8])
@@ -68,7 +71,7 @@ def test_the_direct_fit_does_not_mix_two_layers(shift_px):
     prev, next_ = points(TRUE["similarity"])
     is_object = prev[:, 0] > 0.15
     next_[is_object, 0] += shift_px * PIXEL
-    H = fit(prev, next_, rows=RowTerm(EXTENT, PARAMETERS)).global_fit.H_next_prev
+    H = fit(prev, next_, is_scene=True).global_fit.H_next_prev
     assert np.median(errors(H, prev[~is_object], next_[~is_object])) < 2 * NOISE
 
 

@@ -6,6 +6,7 @@ import pytest
 from stabilize.motion.layers.cell_flow import CELL
 from stabilize.motion.layers.parameters import RiderParameters
 from stabilize.motion.layers.riders import separate_rider
+from stabilize.motion.layers.window import describe_window
 
 SHAPE = (48, 18, 32)
 TIME = np.arange(SHAPE[0])[:, None, None]
@@ -21,7 +22,8 @@ def separate(front, back, cover):
     steps["weight"] = 1
     rider = 0.1 + 0.5 * cover.ravel()
     prior = np.array([0.95 - rider, rider, np.full_like(rider, 0.05)], np.float32)
-    return separate_rider(steps, prior, RiderParameters()), is_front.reshape(SHAPE[0], -1)
+    window = describe_window(steps, np.zeros((2, *SHAPE[1:]), np.float32))
+    return separate_rider(window, prior, RiderParameters()), is_front.reshape(SHAPE[0], -1)
 
 
 def test_the_scene_is_found_behind_dirt_that_has_most_of_the_matches():
