@@ -54,13 +54,12 @@ class Classifier(nn.Module):
         logits: Tensor = self.readout(state)
         return logits
 
-    @torch.no_grad()
     def export(self) -> list[Float32]:
         """Return weights for `classify_cells`. The first layer takes over the standardisation of the features."""
         weight = self.embedding.weight / self._deviation
         layers = [(weight, self.embedding.bias - weight @ self._mean)]
-        layers += [tuple(layer.parameters()) for layer in (*self.rounds, self.readout)]
-        return [torch.vstack([weight.T, bias]).numpy() for weight, bias in layers]
+        layers += [(one.get_parameter("weight"), one.get_parameter("bias")) for one in (*self.rounds, self.readout)]
+        return [torch.vstack([weight.T, bias]).detach().numpy() for weight, bias in layers]
 
 
 def train_classifier(examples: Sequence[Example], training: Training, checkpoint: Path) -> list[Float32]:

@@ -1,8 +1,8 @@
 """Combine two measurements of the camera's motion over time, in a Kalman smoother (Rauch, Tung & Striebel 1965).
 
-The state is the *offset*: the true motion of a pair minus its reference motion (`fitting.pair`). It is a vector of the
-nine entries of a homography followed by those of the mesh, and all entries share one variance, in squared units. The
-acceleration fit predicts how the offset changes from pair to pair, and the direct fit measures it.
+The state is the *offset*: the true motion of a pair minus its reference motion (`fitting.two_fits`). It is a vector of
+the nine entries of a homography followed by those of the mesh, and all entries share one variance, in squared units.
+The acceleration fit predicts how the offset changes from pair to pair, and the direct fit measures it.
 
 A direct fit that is far from the prediction has slipped onto another layer, such as a passing vehicle, and is an
 outlier. So its variance grows with the square of that distance. The variance of the prediction grows too, but slowly:

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from stabilize.core import Float, MotionModel, PairMotion
+from stabilize.core import Float, MotionModel, PairMotion, PairStatus
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, RateMeter
 from stabilize.geometry.grid import node_points
 from stabilize.geometry.similarity import Complex, complex_points
@@ -44,7 +44,8 @@ class StillFilter:
         self._rate = RateMeter(tick_s)
         self._half_extent, self._tolerance = half_extent, parameters.still_px * pixel
         self._mesh_fade = parameters.mesh_fade_px * pixel
-        self._mean_squared_speed = 0.0  # moving average over `still_s`, in units per 1/30 s
+        self._mean_squared_displacement = 0.0  # moving average over `still_s` of the shot's pairs
+        self._rate_factor = 1.0
         self._still_s, self._tick_s = parameters.still_s, tick_s
         self._waiting: deque[FrameMotion] = deque()
         # The timestamp, the flow at the sample points, and the noise of each pair in the last `still_s`.
@@ -55,12 +56,14 @@ class StillFilter:
 
     def push(self, frame: FrameMotion) -> list[FrameMotion]:
         """Add a frame, and return those that are final now."""
-        rate_factor = self._rate.push(frame.pts)
+        rate_factor = self._rate_factor = self._rate.push(frame.pts)
         self._waiting.append(frame)
-        if frame.motion is not None and frame.motion.measured:
+        if frame.motion is None or frame.motion.status == PairStatus.CUT:
+            self._mean_squared_displacement = 0.0
+        elif frame.motion.measured:
             rate = -np.expm1(-REFERENCE_INTERVAL_S / rate_factor / self._still_s)
-            squared_speed = _squared_displacement(frame.motion) * rate_factor**2
-            self._mean_squared_speed += rate * (squared_speed - self._mean_squared_speed)
+            change = _squared_displacement(frame.motion) - self._mean_squared_displacement
+            self._mean_squared_displacement += rate * change
         self.look_ahead = round(self._reference_look_ahead * rate_factor)
         if self._is_still(frame, rate_factor):
             since = self._window[0][0]
@@ -83,7 +86,7 @@ class StillFilter:
         motion = frame.motion
         if motion is None or frame.row_term is not None:  # Vibrating rows move although their mean does not.
             return frame
-        squared_speed = max(_squared_displacement(motion), self._mean_squared_speed)
+        squared_speed = max(_squared_displacement(motion), self._mean_squared_displacement) * self._rate_factor**2
         gain = squared_speed / (squared_speed + self._mesh_fade**2) if squared_speed else 0.0
         return replace(frame, motion=replace(motion, mesh=(gain * motion.mesh).astype(np.float16)))
 

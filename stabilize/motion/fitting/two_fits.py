@@ -1,4 +1,4 @@
-"""Fit the matches of one pair of frames twice. Nothing here has a state, so pairs can be fitted in any order.
+"""Fit the matches of one pair of frames twice. Nothing here has a state: `PairPrior` holds what earlier pairs left.
 
 A *layer* is a set of tracks that move together, such as the background or a passing vehicle.
 

@@ -63,8 +63,8 @@ def decide_layers(
     if scene_shakes:
         log_odds = rules.prefer_shaking_layer(window, parameters)
     odds[BACKGROUND] *= np.exp(log_odds)
-    prior = rules.ensure_background(window, normalise(odds), parameters)
-    posterior, is_outlier = rules.weigh_outliers(window, prior, parameters)
+    prior = rules.ensure_background(window, normalise(odds), best_background, parameters)
+    posterior, is_outlier = rules.weigh_outliers(window, prior, best_rider, parameters)
     separated = np.zeros(len(steps))
     if separates_riders:
         posterior, separated = rules.separate_mingled_rider(window, prior, posterior, parameters.riders)

@@ -54,7 +54,10 @@ class LayerModel:
         self.velocity = np.where(is_continued, self.velocity[origin], np.nan)
 
     def exclude(self, foreground: Float32) -> None:
-        """Lower the probabilities as far as the classifier takes each cell (cells,) for foreground, from 0 to 1."""
+        """Lower the probabilities as far as the classifier takes each cell (cells,) for foreground, from 0 to 1.
+
+        This applies in every pair, so even a small value that persists outweighs the track's agreement.
+        """
         self.background *= 1 - foreground
 
     def rigidity(self, cell: Index) -> Float:

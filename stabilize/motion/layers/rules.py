@@ -1,7 +1,7 @@
-"""The rules that correct the layer classifier. There are no others.
+"""The rules that correct the layer classifier.
 
-Each is here because results are worse without it: "Rules of the layers" in docs/internals/decisions.md says by how
-much. A new failure needs training examples (`pretraining.layers`), not another rule.
+"Rules of the layers" in docs/internals/decisions.md says what is lost without each, apart from `prefer_shaking_layer`,
+which is a setting. A new failure needs training examples (`pretraining.layers`), not another rule.
 
 A `prior` (3, c) is the probability of each class in each cell, and a `posterior` (m, 3, c) that of each match.
 """
@@ -69,12 +69,15 @@ def prefer_shaking_layer(window: Window, parameters: ClassifierParameters) -> Fl
     return np.asarray(parameters.shaking_log_odds * relative_shake, np.float32)
 
 
-def ensure_background(window: Window, prior: Float32, parameters: ClassifierParameters) -> Float32:
+def ensure_background(
+    window: Window, prior: Float32, classifiers_best: float, parameters: ClassifierParameters
+) -> Float32:
     """Return the prior with some layer as the background. If there is none, the evidence against all is discounted.
 
     That layer must also have enough matches to be measured, which the noise of a plain sky around an aircraft has not.
+    `classifiers_best` is the `Window.best` of background before any rule, so that no rule's effect is undone here.
     """
-    best, weight = window.best(prior[BACKGROUND]), window.weight.mean(axis=0)
+    best, weight = max(classifiers_best, window.best(prior[BACKGROUND])), window.weight.mean(axis=0)
     order = np.argsort(-prior[BACKGROUND])
     needed_weight = min(parameters.background_weight_min, weight.sum() / 2)
     last_needed = order[np.searchsorted(np.cumsum(weight[order]), needed_weight)]
@@ -86,10 +89,13 @@ def ensure_background(window: Window, prior: Float32, parameters: ClassifierPara
     return normalise(odds)
 
 
-def weigh_outliers(window: Window, prior: Float32, parameters: ClassifierParameters) -> tuple[Float32, Float32]:
+def weigh_outliers(
+    window: Window, prior: Float32, best_rider: float, parameters: ClassifierParameters
+) -> tuple[Float32, Float32]:
     """Update the odds of a rider for each match by Bayes' rule, with its deviation from the background's motion.
 
-    A cell at the edge of a mount, or behind a net, shows now one layer and now the other.
+    A cell at the edge of a mount, or behind a net, shows now one layer and now the other. `best_rider` is the
+    `Window.best` of a rider before any rule.
 
     Returns:
         The posterior, and from 0 to 1 how clearly each match (m, c) is an outlier.
@@ -100,7 +106,7 @@ def weigh_outliers(window: Window, prior: Float32, parameters: ClassifierParamet
     has_match = window.weight > 2 * TINY
     is_outlier = _deviation(window.flow, window.layer_flow(prior[BACKGROUND])) * has_match
     # An outlier may also lie on a mover, so it is evidence of a rider only as far as the window has a large one.
-    has_riders = np.interp(window.best(prior[RIDER]), parameters.certain_range, (0, 1))
+    has_riders = np.interp(best_rider, parameters.certain_range, (0, 1))
     posterior[:, RIDER] *= parameters.outlier_odds ** (has_riders * (2 * is_outlier - 1))
     return normalise(posterior), is_outlier
 

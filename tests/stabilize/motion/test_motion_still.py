@@ -115,3 +115,14 @@ def test_only_a_camera_that_moves_has_a_mesh(speed_px_s, kept, fps):
     last = push_all(stage, [FrameMotion(pts, 1.0, motion) for pts in range(20)], True)[-1].motion
     np.testing.assert_array_equal(last.H_next_prev, H)
     assert last.mesh / mesh == pytest.approx(kept, abs=0.05)
+
+
+def test_a_pause_keeps_its_mesh_but_the_still_shot_after_a_cut_has_none():
+    mesh = np.full((10, 17, 2), 0.001, np.float16)
+    rest = PairMotion(PairStatus.OK, MotionModel.HOMOGRAPHY, np.eye(3), mesh, coverage=1.0, residual=0.0, error=0.0)
+    pan = replace(rest, H_next_prev=np.eye(3) + np.outer((0.03, 0, 0), (0, 0, 1)))
+    motions = [pan] * 5 + [rest] + [pan] * 5 + [replace(rest, status=PairStatus.CUT)] + [rest] * 3
+    stage = StillFilter(GEOMETRY.half_extent, 2 / WIDTH, 1 / 30, replace(PARAMETERS, still_px=0), look_ahead=2)
+    frames = push_all(stage, [FrameMotion(pts, 1.0, motion) for pts, motion in enumerate(motions)], True)
+    assert frames[5].motion.mesh / mesh == pytest.approx(1, abs=0.01)
+    assert not frames[-1].motion.mesh.any()
