@@ -69,10 +69,11 @@ def train_classifier(examples: Sequence[Example], training: Training, checkpoint
     network = Classifier(sample, len(examples[0].affinity), training)
     optimiser = torch.optim.AdamW(network.parameters(), weight_decay=training.weight_decay)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, training.learning_rate, total_steps=training.steps)
-    parts = network, optimiser, schedule
     if checkpoint.exists():
-        for part, state in zip(parts, torch.load(checkpoint), strict=True):
-            part.load_state_dict(state)
+        network_state, optimiser_state, schedule_state = torch.load(checkpoint)
+        network.load_state_dict(network_state)
+        optimiser.load_state_dict(optimiser_state)
+        schedule.load_state_dict(schedule_state)
 
     for step in range(schedule.last_epoch, training.steps):
         generator = torch.Generator().manual_seed(step)
@@ -88,6 +89,6 @@ def train_classifier(examples: Sequence[Example], training: Training, checkpoint
         schedule.step()
         if (step + 1) % training.checkpoint_steps == 0:
             with unfinished(checkpoint) as partial:
-                torch.save([part.state_dict() for part in parts], partial)
+                torch.save([network.state_dict(), optimiser.state_dict(), schedule.state_dict()], partial)
             print(f"{step + 1} of {training.steps} steps", end="\r", file=sys.stderr)
     return network.export()

@@ -79,7 +79,7 @@ def ensure_background(
     """
     best, weight = max(classifiers_best, window.best(prior[BACKGROUND])), window.weight.mean(axis=0)
     order = np.argsort(-prior[BACKGROUND])
-    needed_weight = min(parameters.background_weight_min, weight.sum() / 2)
+    needed_weight = min(parameters.background_weight_min, float(weight.sum()) / 2)
     last_needed = order[np.searchsorted(np.cumsum(weight[order]), needed_weight)]
     # Cells that stand still gain nothing from being needed, because a logo in the dark says nothing about the camera.
     is_shaking = 2 * window.shaking_fraction(parameters.noise_px) > 1
