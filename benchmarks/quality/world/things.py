@@ -1,7 +1,6 @@
 """Random things that a camera sees besides the world. Lengths are px at a long side of 640."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
 
 import cv2
 import numpy as np
@@ -12,45 +11,9 @@ from ...judge import Float, Gray
 from .. import near_layers
 from ..disturbances import RATE
 from ..near_layers import MARGIN_PX, Image, NearLayer, smooth_noise
-from .paths import affine_maps, glide, log_uniform, rattle, swing, wander
-
-
-@dataclass(frozen=True, slots=True)
-class Sheet:
-    """A texture that shows inside an outline. Both repeat as mirror images."""
-
-    luma: Gray | Image
-    opacity: Image
-    path: Float
-    outline_path: Float | None = None
-    """The path of the outline, if the texture slides through it."""
-    relief: Image | None = None
-    """(2, h, w) a fixed distortion of the moving texture, which makes its speed vary as on a surface in depth."""
-    bend: Image | None = None
-    """(n, rows, cols, 2) a displacement of the texture in each frame, on a coarse grid."""
-
-    def over(self, frames: list[Gray]) -> list[Gray]:
-        """Return the frames with the sheet in front."""
-        shape, luma = frames[0].shape, self.luma.clip(0, 255).astype(np.uint8)
-        outline_path = self.path if self.outline_path is None else self.outline_path
-        result = []
-        pixels = np.dstack(list(np.indices(shape, np.float32)[::-1]))
-        all_maps = zip(affine_maps(self.path, shape), affine_maps(outline_path, shape), strict=True)
-        for index, (frame, maps) in enumerate(zip(frames, all_maps, strict=True)):
-            bent = luma
-            if self.bend is not None:
-                x, y = cv2.split(pixels + cv2.resize(self.bend[index], shape[::-1]))
-                bent = np.asarray(cv2.remap(luma, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT), np.uint8)
-            front, opacity = (
-                cv2.warpAffine(np.asarray(image), to_frame, shape[::-1], borderMode=cv2.BORDER_REFLECT)
-                for image, to_frame in zip((bent, self.opacity), maps, strict=True)
-            )
-            if self.relief is not None:
-                x, y = self.relief
-                front = cv2.remap(front, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-            result.append(np.asarray(cv2.blendLinear(front, frame, opacity, 1 - opacity), np.uint8))
-        return result
-
+from .paths import glide, log_uniform, rattle, swing, wander
+from .shapes import band, blob, body, detailed, ragged_foreground, rectangle, relief_map, text_page
+from .sheet import Sheet
 
 type Thing = Callable[[Gray, Float, Generator], list[Sheet]]
 """thing(texture, camera, rng), where `camera` is the path that anything in the scene shares."""
@@ -67,19 +30,19 @@ def _rider(draw: Callable[[Gray, Generator], NearLayer], rattle_max_px: float) -
 
 def cockpit(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """A large part of a vehicle, around the view or on one side of it."""
-    outline = 1 - _blob(texture, rng, rng.uniform(0.3, 0.7)) if rng.integers(2) else _band(texture, rng, 0.3, 0.65)
+    outline = 1 - blob(texture, rng, rng.uniform(0.3, 0.7)) if rng.integers(2) else band(texture, rng, 0.3, 0.65)
     return [Sheet(texture, outline, rattle(len(camera), rng, log_uniform(rng, 0.3, 6) * (rng.random() < 0.7)))]
 
 
 def dashboard(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """A part of a vehicle on one side of the view, to which the camera is fixed rigidly."""
-    return [Sheet(texture, _band(texture, rng, 0.08, 0.5), 0 * camera)]
+    return [Sheet(texture, band(texture, rng, 0.08, 0.5), 0 * camera)]
 
 
 def windscreen(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """A large dashboard, often with a pillar, to which the camera is fixed or nearly fixed."""
-    outline = np.maximum(_band(texture, rng, 0.2, 0.5), _band(texture, rng, 0.03, 0.15) * int(rng.integers(2)))
-    luma = _detailed(texture, rng) if rng.integers(2) else texture
+    outline = np.maximum(band(texture, rng, 0.2, 0.5), band(texture, rng, 0.03, 0.15) * int(rng.integers(2)))
+    luma = detailed(texture, rng) if rng.integers(2) else texture
     return [Sheet(luma, outline, max(rng.uniform(-0.2, 0.15), 0) * camera)]
 
 
@@ -102,7 +65,7 @@ def drops(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
 def clouds(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """Clouds or stars that drift slowly above a horizon."""
     path = glide(len(camera), rng, log_uniform(rng, 0.15, 2.5))
-    return [Sheet(texture, _band(texture, rng, 0.4, 0.8), camera + path, camera)]
+    return [Sheet(texture, band(texture, rng, 0.4, 0.8), camera + path, camera)]
 
 
 def logo(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
@@ -149,19 +112,19 @@ def snow(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
 
 def moving_object(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """Something that is carried, turns, dances or rocks in the scene."""
-    outline = _blob(texture, rng, rng.uniform(0.06, 0.5)) if rng.random() < 0.7 else _band(texture, rng, 0.15, 0.55)
+    outline = blob(texture, rng, rng.uniform(0.06, 0.5)) if rng.random() < 0.7 else band(texture, rng, 0.15, 0.55)
     sway_px = log_uniform(rng, 4, 50)
     path = camera + wander(len(camera), rng, sway_px, sway_px * rng.uniform(0, 0.1))
     if rng.random() < 0.35:
         return _flexible(texture, outline, path, rng)
     turning = wander(len(camera), rng, log_uniform(rng, 5, 70), 0) * (1, 0.5, 5, 3)
-    return [Sheet(texture, outline, path + turning, path, _relief(texture, rng))]
+    return [Sheet(texture, outline, path + turning, path, relief_map(texture, rng))]
 
 
 def subject(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """A face in a selfie, or something that the camera follows."""
     path = rng.uniform(-0.3, 1) * camera + wander(len(camera), rng, log_uniform(rng, 1, 15), log_uniform(rng, 0.3, 5))
-    return _flexible(texture, _blob(texture, rng, rng.uniform(0.08, 0.45)), path, rng)
+    return _flexible(texture, blob(texture, rng, rng.uniform(0.08, 0.45)), path, rng)
 
 
 def close_person(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
@@ -177,13 +140,13 @@ def close_person(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
 
 def train(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """A train, a river or clouds: the texture passes, but its outline belongs to the scene."""
-    outline = _band(texture, rng, 0.2, 0.75) if rng.random() < 0.6 else _blob(texture, rng, rng.uniform(0.2, 0.5))
+    outline = band(texture, rng, 0.2, 0.75) if rng.random() < 0.6 else blob(texture, rng, rng.uniform(0.2, 0.5))
     if rng.random() < 0.4:
         outline = np.roll(outline, rng.integers(len(outline)), axis=0)
     speed_px = log_uniform(rng, 0.4, 25)
     path = glide(len(camera), rng, speed_px, straight=speed_px > 3)
     rocking = wander(len(camera), rng, rng.uniform(0, 1.5), rng.uniform(0, 0.4)) * rng.integers(2)
-    return [Sheet(texture, outline, camera + path + rocking, camera, _relief(texture, rng))]
+    return [Sheet(texture, outline, camera + path + rocking, camera, relief_map(texture, rng))]
 
 
 def screen(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
@@ -191,13 +154,13 @@ def screen(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     sway_px = log_uniform(rng, 5, 35)
     video = wander(len(camera), rng, sway_px, sway_px * log_uniform(rng, 0.06, 0.5))
     video += glide(len(camera), rng, rng.uniform(0, 3))
-    return [Sheet(texture, _blob(texture, rng, rng.uniform(0.1, 0.6)), camera + video, camera, _relief(texture, rng))]
+    return [Sheet(texture, blob(texture, rng, rng.uniform(0.1, 0.6)), camera + video, camera, relief_map(texture, rng))]
 
 
 def vehicle(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """Large objects that cross the frame."""
     path = glide(len(camera), rng, log_uniform(rng, 2, 35), straight=True)
-    return [Sheet(texture, _blob(texture, rng, rng.uniform(0.15, 0.7)), camera + path)]
+    return [Sheet(texture, blob(texture, rng, rng.uniform(0.15, 0.7)), camera + path)]
 
 
 def foliage(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
@@ -215,7 +178,7 @@ def smooth_display(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
         video += wander(count, rng, log_uniform(rng, 4, 40), 0)
     else:
         video += swing(count, rng, log_uniform(rng, 8, 70), rng.uniform(0.1, 0.5))
-    return [Sheet(_detailed(texture, rng), _rectangle(texture, rng), camera + video, camera)]
+    return [Sheet(detailed(texture, rng), rectangle(texture, rng), camera + video, camera)]
 
 
 def shaky_display(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
@@ -223,23 +186,23 @@ def shaky_display(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     sway_px = log_uniform(rng, 3, 35)
     video = wander(len(camera), rng, sway_px, sway_px * log_uniform(rng, 0.08, 0.8))
     video += glide(len(camera), rng, rng.uniform(0, 3)) + rattle(len(camera), rng, rng.uniform(0, 0.4) * sway_px)
-    relief = _relief(texture, rng) if rng.integers(2) else None
-    return [Sheet(_detailed(texture, rng), _rectangle(texture, rng), camera + video, camera, relief)]
+    relief = relief_map(texture, rng) if rng.integers(2) else None
+    return [Sheet(detailed(texture, rng), rectangle(texture, rng), camera + video, camera, relief)]
 
 
 def large_object(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """Something rigid that hides much of the scene, and swings or is waved in it."""
-    return [Sheet(_detailed(texture, rng), _body(texture, rng), camera + _waving(len(camera), rng))]
+    return [Sheet(detailed(texture, rng), body(texture, rng), camera + _waving(len(camera), rng))]
 
 
 def held_object(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """The same in the hand of whoever films, so that it does not share the scene's shake."""
-    return [Sheet(_detailed(texture, rng), _body(texture, rng), _waving(len(camera), rng))]
+    return [Sheet(detailed(texture, rng), body(texture, rng), _waving(len(camera), rng))]
 
 
 def crowd(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """Up to three groups of people in the foreground, who jump or sway to the same beat."""
-    outline, luma = _foreground(texture, rng), _detailed(texture, rng)
+    outline, luma = ragged_foreground(texture, rng), detailed(texture, rng)
     beats = rng.uniform(0.8, 2.6) * np.arange(len(camera)) / RATE + rng.random()
     sheets: list[Sheet] = []
     for _ in range(rng.integers(1, 4)):
@@ -259,8 +222,8 @@ def plants(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     gusts = gaussian_filter(rng.standard_normal((count, *grid, 2)), (rng.uniform(3, 8), 1, 1, 0), mode="wrap")
     bend = log_uniform(rng, 0.7, 4) * gusts / gusts.std() * (1, 0.4)
     bend[..., 0] += log_uniform(rng, 1.5, 8) * np.sin(2 * np.pi * (cycles + rng.random()))
-    outline = _foreground(texture, rng)[:: rng.choice([1, 1, 1, -1])].copy()
-    return [Sheet(_detailed(texture, rng), outline, camera, bend=bend.astype(np.float32))]
+    outline = ragged_foreground(texture, rng)[:: rng.choice([1, 1, 1, -1])].copy()
+    return [Sheet(detailed(texture, rng), outline, camera, bend=bend.astype(np.float32))]
 
 
 def caustics(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
@@ -283,8 +246,8 @@ def scrolling_page(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     is_scrolling = (np.arange(count) + rng.integers(30)) % rng.integers(8, 30) < rng.integers(2, 8)
     direction = np.where(np.arange(count) < rng.integers(2 * count), 1, -1) * rng.choice([-1, 1])
     path = np.outer(np.cumsum(is_scrolling * direction) * rng.integers(2, 12), (0, 1, 0, 0)).astype(float)
-    page = _text(texture, rng) if rng.random() < 0.7 else texture
-    return [Sheet(_text(texture, rng), 1 - outline, camera), Sheet(page, outline, camera + path, camera)]
+    page = text_page(texture, rng) if rng.random() < 0.7 else texture
+    return [Sheet(text_page(texture, rng), 1 - outline, camera), Sheet(page, outline, camera + path, camera)]
 
 
 def split_screen(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
@@ -312,16 +275,6 @@ def frozen_blocks(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     return [Sheet(luma, np.asarray(patches < np.quantile(patches, rng.uniform(0.4, 0.8)), np.float32), 0 * camera)]
 
 
-def _text(like: Gray, rng: Generator) -> Gray:
-    """Return a page of random letters, dark on bright or the other way round."""
-    paper, ink = rng.permutation([int(rng.integers(200, 256)), int(rng.integers(80))]).tolist()
-    page, line_px = np.full_like(like, paper), int(rng.integers(12, 26))
-    for baseline in range(line_px, len(page), line_px):
-        line = "".join(rng.choice(list("abcdefghkmnoprstuw    "), rng.integers(15, 90)))
-        cv2.putText(page, line, (8, baseline), cv2.FONT_HERSHEY_SIMPLEX, line_px / 38, ink, 1, cv2.LINE_AA)
-    return page
-
-
 def _waving(count: int, rng: Generator) -> Float:
     """Return the path of something that is moved to and fro, regularly or not."""
     if rng.random() < 0.4:
@@ -330,63 +283,12 @@ def _waving(count: int, rng: Generator) -> Float:
     return swing(count, rng, log_uniform(rng, 6, 35), log_uniform(rng, 0.3, 4))
 
 
-def _detailed(texture: Gray, rng: Generator) -> Image:
-    """Return a texture with another brightness, and often with a grain that gives every cell a strong corner."""
-    grain = max(rng.uniform(-20, 45), 0) * smooth_noise(texture, rng.uniform(2, 8), rng)
-    return np.asarray(rng.uniform(0.6, 1.3) * texture + grain, np.float32)
-
-
-def _rectangle(like: Gray, rng: Generator) -> Image:
-    """Return the outline of a screen within the frame, which may be seen at a slight angle."""
-    size = np.minimum(rng.uniform(0.42, 0.8) * rng.uniform(0.88, 1.12, 2), 0.88)
-    origin = rng.uniform(0.02, 0.98 - size)
-    corners = origin + size * np.array([[0, 0], [1, 0], [1, 1], [0, 1]]) + rng.normal(0, 0.02, (4, 2)) * rng.integers(2)
-    outline = np.zeros(like.shape, np.float32)
-    cv2.fillConvexPoly(outline, np.rint(corners * like.shape[::-1]).astype(np.int32), 1)
-    return outline
-
-
-def _body(like: Gray, rng: Generator) -> Image:
-    """Return a large outline with the scene on both sides. It often spans the frame's height."""
-    if rng.random() < 0.5:
-        return _blob(like, rng, rng.uniform(0.35, 0.75))
-    y, x = np.indices(like.shape) / np.array(like.shape)[:, None, None]
-    width = rng.uniform(0.35, 0.78)
-    across = x + rng.normal(0, 0.05) * y + rng.uniform(0, 0.02) * smooth_noise(like, 80, rng)
-    is_inside = np.abs(across - 0.5 - rng.uniform(-0.35, 0.35) * (1 - width)) < width / 2
-    return np.asarray(is_inside & (y > rng.uniform(-0.5, 0.25)), np.float32)
-
-
-def _foreground(like: Gray, rng: Generator) -> Image:
-    """Return the lower part of the frame, up to a ragged edge."""
-    y, x = np.indices(like.shape) / np.array(like.shape)[:, None, None]
-    depth = y + rng.normal(0, 0.1) * x + rng.uniform(0, 0.04) * smooth_noise(like, rng.uniform(15, 80), rng)
-    return np.asarray(depth > np.quantile(depth, rng.uniform(0.42, 0.78)), np.float32)
-
-
 def _flexible(texture: Gray, outline: Image, path: Float, rng: Generator) -> list[Sheet]:
     """Return one rigid sheet, or two parts that move a little differently."""
     if rng.random() < 0.6:
         return [Sheet(texture, outline, path)]
     part = outline * (smooth_noise(texture, 60, rng) > 0)
     return [Sheet(texture, outline, path), Sheet(texture, part, path + wander(len(path), rng, rng.uniform(1, 6), 0.3))]
-
-
-def _relief(like: Gray, rng: Generator) -> Image:
-    depth_px = rng.uniform(0, 30)
-    return np.array([axis + depth_px * smooth_noise(like, 160, rng) for axis in np.indices(like.shape, "f4")[::-1]])
-
-
-def _blob(like: Gray, rng: Generator, cover: float) -> Image:
-    y, x = np.indices(like.shape) / np.array(like.shape)[:, None, None] - rng.normal(0.5, 0.13, (2, 1, 1))
-    distance = np.hypot(x * log_uniform(rng, 0.6, 2), y) + 0.03 * smooth_noise(like, 80, rng)
-    return np.asarray(distance < np.quantile(distance, cover), np.float32)
-
-
-def _band(like: Gray, rng: Generator, cover_min: float, cover_max: float) -> Image:
-    y, x = np.indices(like.shape) / np.array(like.shape)[:, None, None]
-    depth = [y, -y, y, -y, x][rng.integers(5)] + rng.normal(0, 0.2) * x + 0.02 * smooth_noise(like, 80, rng)
-    return np.asarray(depth < np.quantile(depth, rng.uniform(cover_min, cover_max)), np.float32)
 
 
 THINGS: dict[str, tuple[Thing, float, float]] = {
