@@ -115,7 +115,7 @@ class TrackRecorder:
 
         cell_count = corners.grid[0] * corners.grid[1]
         cell_layer = np.full(cell_count, Layer.IGNORED, np.uint8)
-        cell_layer[fit.cell] = np.where(fit.background >= PARAMETERS.foreground, Layer.SCENE, Layer.MOVING)
+        cell_layer[fit.cell] = np.where(fit.background >= PARAMETERS.background_min, Layer.SCENE, Layer.MOVING)
         if fit.assignment is not None:
             cell_layer[fit.assignment.rider >= RIDER_MAX] = Layer.FIXED
         cell_is_inlier = np.zeros(cell_count, bool)

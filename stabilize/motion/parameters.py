@@ -82,7 +82,7 @@ class MotionParameters:
     """Smallest squared support over the total weight. Agreement by chance grows with the total's square root."""
     row_gain: float = 0.45
     """Fraction of the outliers, or of the inliers if they are fewer, that a row term must turn into inliers."""
-    foreground: float = 0.25
+    background_min: float = 0.25
     """Probability of background below which a track counts against the motion that it supports."""
     learn_s: float = 0.15
     """Time constant with which a track's background probability follows the evidence."""

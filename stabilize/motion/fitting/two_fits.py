@@ -111,12 +111,12 @@ def fit_background(
         return None, 0.0, vibration
     background_matches = replace(matches, weight=weight * prior.background)
     # A track that is known to be foreground has a negative vote: it counts against the motion that it follows.
-    vote = weight * (prior.background - parameters.foreground)
+    vote = weight * (prior.background - parameters.background_min)
     fit, vibration = fitter.fit_scene(background_matches, vote, weight * prior.rigidity, vibration)
     if fit is None or not _has_consensus(fit, weight, parameters):
         return None, 0.0, vibration
     mean_probability_of_inliers = background_matches.weight @ fit.agreement / (weight @ fit.agreement)
-    confidence = float(np.clip(mean_probability_of_inliers / parameters.foreground - 1, 0, 1))
+    confidence = float(np.clip(mean_probability_of_inliers / parameters.background_min - 1, 0, 1))
     return fit if confidence > 0 else None, confidence, vibration
 
 

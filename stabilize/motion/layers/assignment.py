@@ -153,19 +153,20 @@ class LayerAssigner:
         probability = sum(others, first) / (1 + len(others))
         rider = np.interp(probability[RIDER], self._thresholds.rider_range, (0, 1)).astype(np.float32)
         # The camera fit remembers foreground by cell. Behind a net, that would soon exclude every cell.
-        foreground = 1 - probability[BACKGROUND] - pair.separated * rider * probability[RIDER]
-        other = np.interp(foreground, self._thresholds.other_range, (0, 1)).astype(np.float32)
+        not_background = 1 - probability[BACKGROUND] - pair.separated * rider * probability[RIDER]
+        foreground = np.interp(not_background, self._thresholds.foreground_range, (0, 1)).astype(np.float32)
         matches = replace(view.matches, weight=view.matches.weight * (1 - rider[pair.corners.cell]))
         is_apart = np.interp(probability[MOVER], self._thresholds.apart_range, (0, 1)).astype(np.float32)
         # Jello and tracking noise go to and fro too, and the classifier is unsure about them. But they have no inertia.
-        is_body = is_apart * np.maximum(layers.inertia, other)
+        is_body = is_apart * np.maximum(layers.inertia, foreground)
         swaying = (is_body * layers.sway).reshape(pair.corners.grid)
-        background_weight = pair.cells["weight"].ravel() * (1 - rider) * (1 - other)
+        background_weight = pair.cells["weight"].ravel() * (1 - rider) * (1 - foreground)
         camera_weight = discount_sway(swaying, background_weight, self._thresholds)
         if self._locks:  # A locked view shows every drift, so a mover may not measure the acceleration either.
-            camera_weight *= (1 - other) ** 2
+            camera_weight *= (1 - foreground) ** 2
         # The cells on a screen's outline belong to neither layer clearly, but would be enough for a subject.
         sliding = (is_apart * layers.sliding).reshape(pair.corners.grid)
         screen = np.asarray(cv2.dilate(sliding, NEIGHBOURS), np.float32)
-        assignment = Assignment(other, rider, layers.ambiguity, layers.rattle, np.maximum(camera_weight, TINY), screen)
+        camera_weight = np.maximum(camera_weight, TINY)
+        assignment = Assignment(foreground, rider, layers.ambiguity, layers.rattle, camera_weight, screen)
         return replace(view, matches=matches, assignment=assignment)

@@ -62,8 +62,8 @@ class LayerModel:
 
     def rigidity(self, cell: Index) -> Float:
         """Return 1 for tracks on the rigid scene, whose parallax may bend the mesh, and down to 0 for foreground."""
-        # The result rises linearly between background probabilities of 0.5 and 1.5 times the threshold `foreground`.
-        return np.clip(self.background[cell] / self._parameters.foreground - 0.5, 0, 1)
+        # The result rises linearly between background probabilities of 0.5 and 1.5 times `background_min`.
+        return np.clip(self.background[cell] / self._parameters.background_min - 0.5, 0, 1)
 
     def observe_motion(self, cell: Index, velocity: Complex, interval_s: float) -> None:
         """Store the residual flow (k,) of a pair, and decay all probabilities towards the prior for its duration."""

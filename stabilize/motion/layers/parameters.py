@@ -98,7 +98,7 @@ class ClassifierParameters:
     """Factor by which the test of a match raises the odds of a rider for an outlier, and lowers them otherwise."""
     rider_range: tuple[float, float] = (0.6, 0.85)
     """Probabilities of a rider between which a match loses its weight."""
-    other_range: tuple[float, float] = (0.7, 1.0)
+    foreground_range: tuple[float, float] = (0.7, 1.0)
     """Probabilities of not being background between which a match ceases to count as such."""
     apart_range: tuple[float, float] = (0.18, 0.3)
     """Probabilities of a mover between which a match that sways or shows a screen loses its weight."""
