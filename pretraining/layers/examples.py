@@ -107,6 +107,9 @@ def draw_example(shot: TrackedShot, rng: Generator) -> Example:
     label = label_cells(steps, shot.world_flow[time, rows, cols], shot.rider_cover[rows, cols])
     if not shot.has_movers:
         label[:, BACKGROUND], label[:, MOVER] = 1 - label[:, RIDER], 0
+    if "scrolling_page" in shot.things:  # It mostly rests, so only its two fastest steps give the label.
+        fastest = np.argsort(np.abs(steps["flow"]).mean(axis=(1, 2)))[-2:]
+        label = label_cells(steps[fastest], 0 * steps["flow"][fastest], shot.rider_cover[rows, cols])
     if "page" in shot.things:  # Either answer may be right.
         label = np.mean([label, label_cells(steps, 0 * steps["flow"], 0 * shot.rider_cover[rows, cols])], axis=0)
 

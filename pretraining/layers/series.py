@@ -116,6 +116,21 @@ PANEL_SHOTS: Situations = (
     ("tripod", ["large_object"]),
 )
 """Large, still panels beside a scene that goes to and fro. They resemble a scrolling page, or a tripod's view."""
+TREMBLING_SHOTS: Situations = (
+    *((camera, ["page"]) for camera in ("jitter", "jitter", "stand")),
+    *((camera, ["cockpit"]) for camera in ("jitter", "stand", "stand")),
+)
+"""Scenes that only tremble, so that the outline alone tells them from what is in front."""
+SWINGING_SHOTS: Situations = (
+    *(("swinging", [thing]) for thing in ("dashboard", "dashboard", "banner", "banner", "graphics")),
+    ("tripod", ["crowd"]),
+)
+"""Scenes that swing regularly behind something still, and a crowd that swings in front of a still scene."""
+WINDOW_SHOTS: Situations = (
+    *((camera, ["window"]) for camera in ("hand", "hand", "braced", "swinging")),
+    ("stand", ["shaky_display"]),
+)
+"""Views through a rattling frame, and a screen that resembles them but also has the shake of its surround."""
 
 SERIES = {
     "random": Series(1150),
@@ -128,9 +143,12 @@ SERIES = {
     "veiled": Series(620, VEILED_SHOTS),
     "vehicle": Series(280, VEHICLE_SHOTS),
     "vibrating": Series(260, VIBRATING_SHOTS, has_jello=True),
-    "screens": Series(100, SCREEN_SHOTS),
+    "screens": Series(160, SCREEN_SHOTS),
     "lone object": Series(80, tuple((camera, []) for camera in MOVING_CAMERAS), "sky"),
     "eclipse": Series(60, tuple((camera, ["moon"]) for camera in MOVING_CAMERAS), "night sky"),
     "panels": Series(180, PANEL_SHOTS, "abstract"),
+    "trembling": Series(180, TREMBLING_SHOTS, "abstract"),
+    "swinging": Series(200, SWINGING_SHOTS, "abstract"),
+    "windows": Series(160, WINDOW_SHOTS, "abstract"),
     "frozen": Series(60, tuple((camera, ["frozen_blocks"]) for camera in MOVING_CAMERAS), "abstract"),
 }

@@ -7,10 +7,13 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import torch
 from torch import Tensor, nn
+from torch.optim import AdamW, Muon, Optimizer
+from torch.optim.lr_scheduler import OneCycleLR
 
 from benchmarks.peers import unfinished
 from pretraining.layers.examples import Example
@@ -21,13 +24,13 @@ from stabilize.core import Float32
 class Training:
     """The size of the network, and how it is trained."""
 
-    steps: int = 18000
+    steps: int = 20000
     width: int = 40
     rounds: int = 3
     batch_size: int = 24
-    learning_rate: float = 4e-3
-    weight_decay: float = 0.1
-    feature_noise: float = 0.13
+    learning_rate: float = 5e-3
+    weight_decay: float = 0.05
+    feature_noise: float = 0.12
     """Offset of each feature in standard deviations. Real shots differ from generated ones, so no one may decide."""
     checkpoint_steps: int = 1000
 
@@ -67,28 +70,35 @@ def train_classifier(examples: Sequence[Example], training: Training, checkpoint
     torch.manual_seed(0)
     sample = torch.tensor(np.array([one.features[::8] for one in examples]))
     network = Classifier(sample, len(examples[0].affinity), training)
-    optimiser = torch.optim.AdamW(network.parameters(), weight_decay=training.weight_decay)
-    schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, training.learning_rate, total_steps=training.steps)
+    optimisers = _optimisers(network, training)
+    schedules = [OneCycleLR(one, training.learning_rate, training.steps, cycle_momentum=False) for one in optimisers]
+    stateful: list[Any] = [network, *optimisers, *schedules]
     if checkpoint.exists():
-        network_state, optimiser_state, schedule_state = torch.load(checkpoint)
-        network.load_state_dict(network_state)
-        optimiser.load_state_dict(optimiser_state)
-        schedule.load_state_dict(schedule_state)
+        for part, state in zip(stateful, torch.load(checkpoint), strict=True):
+            part.load_state_dict(state)
 
-    for step in range(schedule.last_epoch, training.steps):
+    for step in range(schedules[0].last_epoch, training.steps):
         generator = torch.Generator().manual_seed(step)
         batch = torch.randint(len(examples), (training.batch_size,), generator=generator).tolist()
         columns = zip(*(examples[index] for index in batch), strict=True)
         features, affinity, label = (torch.from_numpy(np.array(column)) for column in columns)
         logits = network(features, affinity, generator)
         loss = nn.functional.cross_entropy(logits.transpose(1, 2), label.transpose(1, 2))
-        optimiser.zero_grad()
+        network.zero_grad()
         torch.autograd.backward(loss)
         nn.utils.clip_grad_norm_(network.parameters(), 1.0)
-        optimiser.step()
-        schedule.step()
+        for part in (*optimisers, *schedules):
+            part.step()
         if (step + 1) % training.checkpoint_steps == 0:
             with unfinished(checkpoint) as partial:
-                torch.save([network.state_dict(), optimiser.state_dict(), schedule.state_dict()], partial)
+                torch.save([part.state_dict() for part in stateful], partial)
             print(f"{step + 1} of {training.steps} steps", end="\r", file=sys.stderr)
     return network.export()
+
+
+def _optimisers(network: Classifier, training: Training) -> list[Optimizer]:
+    """Return Muon (Jordan et al. 2024), which needs fewer steps, for the hidden matrices, and AdamW for the rest."""
+    named = dict(network.named_parameters())
+    hidden = [named.pop(name) for name in list(named) if name.endswith("weight") and name != "readout.weight"]
+    muon = Muon(hidden, weight_decay=training.weight_decay, adjust_lr_fn="match_rms_adamw")
+    return [muon, AdamW(named.values(), weight_decay=training.weight_decay)]

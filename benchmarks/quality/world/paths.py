@@ -52,7 +52,7 @@ def glide(count: int, rng: Generator, speed_px: float, *, straight: bool = False
     return np.outer(np.arange(count) - count / 2, speed_px * direction / np.linalg.norm(direction))
 
 
-def camera_path(count: int, rng: Generator, kind: str | None = None) -> Float:
+def camera_path(count: int, rng: Generator, kind: str | None = None) -> Float:  # noqa: PLR0911 - one for each kind
     """Return the path of the scene before a tripod, a vibrating stand, a gimbal or a hand-held camera."""
     kind = kind or str(rng.choice(["tripod", "stand", "gimbal", "hand"], p=[0.42, 0.08, 0.15, 0.35]))
     if kind == "tripod":
@@ -64,6 +64,11 @@ def camera_path(count: int, rng: Generator, kind: str | None = None) -> Float:
     if kind == "braced":  # held on one view by someone who stands still
         sway_px = log_uniform(rng, 2, 10)
         return wander(count, rng, sway_px, sway_px * rng.uniform(0.15, 0.8))
+    if kind == "swinging":  # as on a boat, or in the steps of a walk
+        path = swing(count, rng, log_uniform(rng, 5, 35), log_uniform(rng, 0.4, 2))
+        tremor = wander(count, rng, 0, max(rng.uniform(-0.3, 1), 0))
+        is_sideways = rng.random() < 0.3
+        return np.asarray((path if is_sideways else path[:, [1, 0, 2, 3]]) + tremor)
     if kind == "gimbal":
         return glide(count, rng, log_uniform(rng, 0.1, 3)) + wander(count, rng, rng.uniform(0.5, 5), 0.05)
     sway_px = log_uniform(rng, 1.5, 35)

@@ -55,6 +55,12 @@ def page(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     return [Sheet(luma, outline, 0 * camera)]
 
 
+def window(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """The frame of a vehicle's window, which rattles all around the view."""
+    path = rattle(len(camera), rng, log_uniform(rng, 0.8, 5))
+    return [Sheet(detailed(texture, rng), 1 - rectangle(texture, rng), path)]
+
+
 def drops(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     """Opaque drops on a pane, from a fine spray to large blots."""
     cover = (smooth_noise(texture, log_uniform(rng, 4, 30), rng) > rng.uniform(0.2, 1.4)).astype(np.float32)
@@ -95,6 +101,19 @@ def ticker(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
     top, bottom = np.rint(rng.uniform(0.06, 0.18, 2) * len(outline)).astype(int)
     outline[: top * rng.integers(2)] = outline[-bottom:] = 1
     return [Sheet(texture, outline, glide(len(camera), rng, log_uniform(rng, 0.7, 5), straight=True), 0 * camera)]
+
+
+def banner(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
+    """A still, plain band with a logo along the top or the bottom of the frame."""
+    height, width = texture.shape
+    outline = np.zeros(texture.shape, np.float32)
+    outline[-round(rng.uniform(0.1, 0.3) * height) :] = 1
+    luma, level = np.zeros_like(texture), rng.uniform(20, 160)
+    text = "".join(map(chr, rng.integers(48, 123, rng.integers(4, 20))))
+    cv2.putText(luma, text, (int(rng.uniform(0, 0.6) * width), height - 8), 0, rng.uniform(0.4, 0.9), 1)
+    shown = np.asarray(level + log_uniform(rng, 15, 90) * luma, np.float32)
+    direction = rng.choice([1, -1])
+    return [Sheet(shown[::direction].copy(), outline[::direction].copy(), 0 * camera)]
 
 
 def snow(texture: Gray, camera: Float, rng: Generator) -> list[Sheet]:
@@ -307,12 +326,12 @@ THINGS: dict[str, tuple[Thing, float, float]] = {
     "cockpit": (cockpit, 0.8, 0.7),
     "graphics": (graphics, 0.8, 0.4),
     **{draw.__name__: (draw, 0.0, 0.0) for draw in (ticker, clouds, close_person, drops, dashboard, page, logo)},
-    **{draw.__name__: (draw, 0.0, 0.0) for draw in (windscreen, frozen_blocks)},
+    **{draw.__name__: (draw, 0.0, 0.0) for draw in (windscreen, frozen_blocks, banner, window)},
 }
 """From back to front: each thing, its relative frequency, and how often it is put before a recorded camera motion
 instead of a generated one. These are the classifier's priors: mounts mostly travel, and trains mostly pass tripods."""
 
 RIDERS = (
     *("net", "dirty glass", "mount", "cockpit", "graphics", "ticker", "drops", "dashboard", "page", "logo"),
-    *("held_object", "windscreen", "frozen_blocks"),
+    *("held_object", "windscreen", "frozen_blocks", "banner", "window"),
 )

@@ -82,6 +82,15 @@ def test_the_view_from_a_rattling_cockpit_is_the_world():
     assert errors_px(*film(hand, rattle, PAGE)).max() < 0.4
 
 
+def test_a_page_that_scrolls_below_a_toolbar_is_not_the_world():
+    def wheel(time_s):
+        frame = np.rint(30 * time_s)
+        return (0, 4) * np.cumsum(np.isin(frame % 12, (3, 4, 5)) * np.where(frame < 36, 1, -1), axis=0)
+
+    frames, steps = film(wheel, still, Y < 0.15 * HEIGHT)
+    assert errors_px(frames, 0 * steps).max() < 0.2
+
+
 def other_rattle(time_s):
     return rattle(1.2 * time_s + 1)
 
