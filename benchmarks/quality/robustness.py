@@ -335,7 +335,7 @@ def add_set_option(parser: ArgumentParser) -> None:
         nargs="+",
         default=[],
         metavar="NAME=VALUE",
-        help="change fields of MotionParameters, such as inlier_px=1 mesh.stiffness=3 classifier.rider_range=0.3,0.7",
+        help="change fields of MotionParameters, such as inlier_px=1 mesh.stiffness=3 classifier.apart_range=0.3,0.7",
     )
 
 

@@ -97,8 +97,8 @@ def test_cases_cover_each_disturbance_alone_and_in_pairs_on_separate_clips():
 
 def test_an_assignment_changes_one_parameter_and_keeps_its_type():
     assert apply_assignment(PARAMETERS, "inlier_px=1.5") == replace(PARAMETERS, inlier_px=1.5)
-    expected = replace(PARAMETERS, classifier=replace(PARAMETERS.classifier, rider_range=(8.0, 16.0)))
-    assert repr(apply_assignment(PARAMETERS, "classifier.rider_range=8,16")) == repr(expected)
+    expected = replace(PARAMETERS, classifier=replace(PARAMETERS.classifier, apart_range=(8.0, 16.0)))
+    assert repr(apply_assignment(PARAMETERS, "classifier.apart_range=8,16")) == repr(expected)
 
 
 @pytest.mark.parametrize(

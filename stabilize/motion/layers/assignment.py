@@ -1,8 +1,8 @@
 """The stage that tells the background's matches from all others, before the camera is fitted.
 
-It passes overlapping windows of a shot to `layers.decision`. The matches of a rider lose their weight, so that it can
-become neither the background nor the subject. A mover keeps them, and the camera fit is told that it is not the
-background. Live video cannot wait, so it uses what the latest window showed in each cell.
+It passes overlapping windows of a shot to `layers.decision`. A match loses its weight as far as it is probably a rider,
+which must be neither the background nor the subject. A mover keeps its weight, and the camera fit is told that it is
+not the background. Live video cannot wait, so it uses what the latest window showed in each cell.
 
 The window is a few seconds and not the whole shot, because the waiting frames stay in memory, and the camera fit should
 run while later frames are tracked.
@@ -151,9 +151,9 @@ class LayerAssigner:
             return view
         first, *others = pair.posteriors or [layers.prior]
         probability = sum(others, first) / (1 + len(others))
-        rider = np.interp(probability[RIDER], self._thresholds.rider_range, (0, 1)).astype(np.float32)
+        rider = probability[RIDER]
         # The camera fit remembers foreground by cell. Behind a net, that would soon exclude every cell.
-        not_background = 1 - probability[BACKGROUND] - pair.separated * rider * probability[RIDER]
+        not_background = 1 - probability[BACKGROUND] - pair.separated * rider
         foreground = np.interp(not_background, self._thresholds.foreground_range, (0, 1)).astype(np.float32)
         matches = replace(view.matches, weight=view.matches.weight * (1 - rider[pair.corners.cell]))
         is_apart = np.interp(probability[MOVER], self._thresholds.apart_range, (0, 1)).astype(np.float32)

@@ -96,8 +96,6 @@ class ClassifierParameters:
     """Probabilities of a rider from which it is reported, and from which single matches are tested."""
     outlier_odds: float = 10.0
     """Factor by which the test of a match raises the odds of a rider for an outlier, and lowers them otherwise."""
-    rider_range: tuple[float, float] = (0.6, 0.85)
-    """Probabilities of a rider between which a match loses its weight."""
     foreground_range: tuple[float, float] = (0.7, 1.0)
     """Probabilities of not being background between which a match ceases to count as such."""
     apart_range: tuple[float, float] = (0.18, 0.3)

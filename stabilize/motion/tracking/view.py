@@ -14,7 +14,7 @@ from stabilize.video.decode.downscale import downscale_plane
 
 THUMBNAIL_PX = (64, 36)  # width, height
 type Mask = NDArray[np.bool_]
-RIDER_MAX = 0.5  # `Assignment.rider` from which a cell counts as covered
+RIDER_MAX = 0.7  # `Assignment.rider` from which a cell counts as covered
 type Shown = tuple[int, UInt8]
 """A timestamp, and the frame at the analysis size: gray (h, w) or RGB (h, w, 3)."""
 
