@@ -9,11 +9,15 @@ Gaussian means over 0.5 s. Both are source pixels at a long side of 640. A case 
 - *harmed* if its shake exceeds the input's by 0.3 px, or if it is not steady and its acceleration exceeds the input's
   by 0.1 px. The encoder alone moves the image by about that much against the true points.
 
+Its summary has a *false gain* if it says that the shake or the vibration is lower, and that of the true points is not.
+Their *vibration* is measured like the shake, over 0.1 s.
+
 The layers are drawn like those that the classifier was trained on, but the published cases use other scenes and seeds.
 Choose parameters with `--clips tuning`.
 """
 
 import os
+import re
 import sys
 from collections.abc import Sequence
 from concurrent.futures import ProcessPoolExecutor
@@ -22,6 +26,7 @@ from functools import partial
 from itertools import islice
 from multiprocessing import get_context
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
@@ -31,6 +36,7 @@ from stabilize.core import StablePath
 from stabilize.handover.maps import input_size, invert_map, output_size, warp_map
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.pipeline.route import solve_motion
+from stabilize.reporting.headline import headline
 from stabilize.runtime.parallel import prepare_process
 
 from ..arguments import make_parser
@@ -63,7 +69,7 @@ FRAMES = 120
 POINT_SPACING_PX = 24
 TRAVEL_MAX_PX = 200  # of the camera, so that most points stay in the frame
 CLEAN_RATIO, SHAKE_MARGIN_PX = 2.0, 0.3
-PUBLISHED_CASES, PUBLISHED_SEED = 20, 4711
+PUBLISHED_CASES, PUBLISHED_SEED = 20, 9146
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +104,7 @@ class Unsteadiness:
 
     acceleration: float
     shake: float
+    vibration: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,6 +114,8 @@ class Result:
     before: Unsteadiness
     after: Unsteadiness
     clean: Unsteadiness
+    summary: str = ""
+    """The start of the summary that the user reads."""
 
     @property
     def is_steady(self) -> bool:
@@ -120,12 +129,18 @@ class Result:
         sways_more = self.after.shake > self.before.shake + SHAKE_MARGIN_PX
         return (accelerates_more and not self.is_steady) or sways_more
 
+    @property
+    def claims_false_gain(self) -> bool:
+        """Whether the summary states a reduction that the scene does not have."""
+        claimed = re.findall(r"(?<!subject's )(vibration|shake) (?:at least )?[\d.]+x lower", self.summary)
+        return any(getattr(self.after, name) >= getattr(self.before, name) for name in claimed)
+
     def __str__(self) -> str:
         outcome = "HARM" if self.is_harmed else "ok  " if self.is_steady else "FAIL"
         return (
             f"{outcome} acceleration {self.before.acceleration:5.2f} to {self.after.acceleration:5.2f} "
             f"(clean {self.clean.acceleration:4.2f}), shake {self.before.shake:5.2f} to {self.after.shake:5.2f} "
-            f"(clean {self.clean.shake:4.2f})"
+            f"(clean {self.clean.shake:4.2f}){f'; FALSE: {self.summary}' * self.claims_false_gain}"
         )
 
 
@@ -157,19 +172,17 @@ def film_case(case: Case) -> Filmed:
 def measure_case(case: Case, parameters: MotionParameters = PARAMETERS) -> Result:
     """Stabilise the two videos of a case."""
     filmed = film_case(case)
-    after, clean = (
-        output_unsteadiness(filmed.points, solve_motion(analyse_encoded(video, parameters)).path)
-        for video in (filmed.video, filmed.clean_video)
-    )
-    return Result(unsteadiness(filmed.points), after, clean)
+    solutions = [solve_motion(analyse_encoded(video, parameters)) for video in (filmed.video, filmed.clean_video)]
+    after, clean = (output_unsteadiness(filmed.points, solution.path) for solution in solutions)
+    return Result(unsteadiness(filmed.points), after, clean, headline(solutions[0].evidence))
 
 
 def unsteadiness(points: Float) -> Unsteadiness:
     """Measure the motion of points (n, k, 2)."""
     acceleration = np.linalg.norm(np.diff(points, 2, axis=0), axis=2).mean()
     columns = points.reshape(len(points), -1)
-    deviation = columns - smooth(columns, 0.5 * RATE)
-    return Unsteadiness(float(acceleration), float(np.sqrt(2 * np.mean(deviation**2))))
+    deviations = (columns - smooth(columns, sigma_s * RATE) for sigma_s in (0.5, 0.1))
+    return Unsteadiness(float(acceleration), *(float(np.sqrt(2 * np.mean(one**2))) for one in deviations))
 
 
 def output_unsteadiness(points: Float, path: StablePath) -> Unsteadiness:
@@ -203,11 +216,18 @@ def outcome_table(results: Results) -> str:
     """Tabulate the `Result`s of each family, as dictionaries."""
     rows: list[list[str | float]] = []
     for family, stored in results.items():
-        cases = [Result(**{name: Unsteadiness(**values) for name, values in one.items()}) for one in stored]
-        counts = len(cases), sum(one.is_steady for one in cases), sum(one.is_harmed for one in cases)
+        cases = [_stored_result(one) for one in stored]
+        counts = np.sum([(1, one.is_steady, one.is_harmed, one.claims_false_gain) for one in cases], axis=0).tolist()
+        added_px = max(0.0, *(one.after.shake - one.before.shake for one in cases))
         ratio = finite_median(one.after.acceleration / max(one.clean.acceleration, 0.01) for one in cases)
-        rows.append([family, *counts, ratio])
-    return table({"layer": TEXT, "cases": 0, "steady": 0, "harmed": 0, "median acceleration over clean": 1}, rows)
+        rows.append([family, *counts, added_px, ratio])
+    counted = dict.fromkeys(("cases", "steady", "harmed", "false gain"), 0)
+    return table({"layer": TEXT, **counted, "most shake added (px)": 1, "median acceleration over clean": 1}, rows)
+
+
+def _stored_result(fields: dict[str, Any]) -> Result:
+    before, after, clean = (Unsteadiness(**fields[name]) for name in ("before", "after", "clean"))
+    return Result(before, after, clean, fields["summary"])
 
 
 STUDY = Study(list(FAMILIES), measure_family, {"misleading-layers": outcome_table})
