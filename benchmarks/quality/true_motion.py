@@ -81,8 +81,9 @@ def _add_warps(clean: Motion, clip: Footage) -> Motion:
 def _add_duplicates(motion: Motion, clip: Footage, timeline: Timeline) -> Motion:
     original = np.searchsorted(clip.frame, np.arange(len(timeline)), "right") - 1
     is_duplicate = np.diff(original) == 0
-    names = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", "edge_change", *PAIR_FRACTIONS)
-    arrays = {name: values[original[1:] - 1] for name in names if (values := getattr(motion, name)) is not None}
+    names = ("H_next_prev", "mesh", "status", "model", "coverage", "residual", "match_residual", "edge_change")
+    of_pairs = {name: getattr(motion, name) for name in (*names, *PAIR_FRACTIONS)}
+    arrays = {name: values[original[1:] - 1] for name, values in of_pairs.items() if values is not None}
     still = {"H_next_prev": np.eye(3), "mesh": 0, "status": PairStatus.OK, "model": MotionModel.STILL, "duplicate": 1}
     for name, value in still.items():
         arrays[name][is_duplicate] = value

@@ -61,7 +61,8 @@ def cut_of(name: str, crf: int = CRFS[0]) -> Path:
         CACHE.mkdir(parents=True, exist_ok=True)
         (file,) = (file for folder in FOLDERS for file in (TEST_DATA / folder).glob(f"{name}.*"))
         scene = Scene(file.relative_to(TEST_DATA).as_posix(), frames=FRAMES, edit=_resize)
-        scene.write(cut.with_suffix(".part.mp4"), crf).replace(cut)
+        with unfinished(cut) as part:
+            scene.write(part, crf)
     return cut
 
 
