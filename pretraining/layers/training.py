@@ -87,8 +87,9 @@ def train_classifier(examples: Sequence[Example], training: Training, checkpoint
         network.zero_grad()
         torch.autograd.backward(loss)
         nn.utils.clip_grad_norm_(network.parameters(), 1.0)
-        for part in (*optimisers, *schedules):
-            part.step()
+        for optimiser, schedule in zip(optimisers, schedules, strict=True):
+            optimiser.step()
+            schedule.step()
         if (step + 1) % training.checkpoint_steps == 0:
             with unfinished(checkpoint) as partial:
                 torch.save([part.state_dict() for part in stateful], partial)
