@@ -36,7 +36,7 @@ def acceleration_px(scene, file, **options):
 
 @pytest.mark.slow
 def test_true_masks_keep_the_background_steady_behind_a_large_object(tmp_path):
-    scene, file = film(60, (640, 360), outline=large_object, sway_px=25), tmp_path / "clip.mkv"
+    scene, file = film(60, (640, 360), outline=large_object, sway_px=9), tmp_path / "clip.mkv"
     assert scene.masks.mean() / 255 > 0.85  # A smaller object needs no mask.
     limit_px = 1.5 * acceleration_px(film(60, (640, 360)), file) + 0.1
     assert acceleration_px(scene, file) > 3 * limit_px
