@@ -15,6 +15,7 @@ from stabilize.fusion.duplicates import distinct_frames, rotation_without_duplic
 from stabilize.fusion.gyro.rotation_fields import RotationFields
 from stabilize.fusion.lens_fit import fit_lens
 from stabilize.fusion.locked_view import turn_to_one_view
+from stabilize.fusion.mesh_drift import mesh_drift
 from stabilize.fusion.pair_motion import (
     CHUNK_FRAMES,
     PairMeasurements,
@@ -116,6 +117,8 @@ def _fuse_frames(
     """Return the camera path of frames of which none is frozen. The arguments are those of `camera_path`."""
     local: Float16 = spool.zeros(motion.mesh.shape, np.float16)
     measurements = measure_pairs(motion, rotation, local, parameters)
+    if not tripod:  # A locked view relies on the exact sum of the steps.
+        measurements.step[:] -= mesh_drift(motion, measurements, parameters.drift_sigma_s)
     lens = None
     if turns:
         measured = measurements.step, local, measurements.is_known

@@ -81,6 +81,11 @@ class FusionParameters:
 
     It leaves out the parallax that a gyroscope cannot see, because that makes the rotation no less safe to correct.
     """
+    drift_sigma_s: float = 0.5
+    """Standard deviation of the window over which the mesh adds nothing to the steps (`fusion.mesh_drift`).
+
+    Of 0.1 to 1.5, this leaves the least shake on the tuning clips.
+    """
     duplicates: DuplicateParameters = field(default_factory=DuplicateParameters)
     """Which duplicate frames get the warp of their original."""
     sphere: SphereFusionParameters = field(default_factory=SphereFusionParameters)
