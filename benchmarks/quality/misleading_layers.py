@@ -137,10 +137,11 @@ class Result:
 
     def __str__(self) -> str:
         outcome = "HARM" if self.is_harmed else "ok  " if self.is_steady else "FAIL"
+        false_claim = f"; FALSE: {self.summary}" if self.claims_false_gain else ""
         return (
             f"{outcome} acceleration {self.before.acceleration:5.2f} to {self.after.acceleration:5.2f} "
             f"(clean {self.clean.acceleration:4.2f}), shake {self.before.shake:5.2f} to {self.after.shake:5.2f} "
-            f"(clean {self.clean.shake:4.2f}){f'; FALSE: {self.summary}' * self.claims_false_gain}"
+            f"(clean {self.clean.shake:4.2f}){false_claim}"
         )
 
 

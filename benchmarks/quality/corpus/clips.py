@@ -70,10 +70,10 @@ def tracks_of(name: str) -> Tracks:
     """Return the cached tracks of a clip's first encoding."""
     file = CACHE / f"{name}-tracks.npz"
     if not file.exists():
-        cut, partial = cut_of(name), file.with_suffix(".part.npz")
+        cut = cut_of(name)
         tracks = track_frames(list(judge.frames(cut)), judge.frame_rate(cut))
-        np.savez(partial, short=tracks.short, long=tracks.long, fps=tracks.fps)
-        partial.replace(file)
+        with unfinished(file) as part:
+            np.savez(part, short=tracks.short, long=tracks.long, fps=tracks.fps)
     with np.load(file) as saved:
         return Tracks(saved["short"], saved["long"], float(saved["fps"]))
 
