@@ -56,7 +56,7 @@ def tracking_unreliable(reason: Unmeasurable | None) -> tuple[Note, ...]:
 
 def left_unchanged(ranges_s: TimeRanges) -> Note:
     """The correction has faded out, because the tracked motion cannot confirm a gain."""
-    text = f"the shake {describe_ranges(ranges_s)} is too small to tell from tracking errors, so it is left as it is"
+    text = f"the shake {describe_ranges(ranges_s)} is left as it is: it may be tracking errors or the scene's motion"
     remedy = Message(Option("--full-frame", True), " corrects it anyway, without a crop")
     return Note("left_unchanged", "warning", text, remedy, ranges_s)
 

@@ -7,6 +7,7 @@ nineteen of twenty good results of the corpus unflagged. Lengths are pixels at a
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from math import hypot
 
 import numpy as np
 from numpy.typing import NDArray
@@ -14,9 +15,11 @@ from numpy.typing import NDArray
 from stabilize.core import MATCH_PARTS, Float, Motion
 from stabilize.geometry.frame_rate import rate_factor
 from stabilize.geometry.grid import cell_centres, sample
-from stabilize.geometry.smoothing import in_frames, mirrored_mean, smoothstep
+from stabilize.geometry.similarity import complex_points
+from stabilize.geometry.smoothing import high_pass, in_frames, mirrored_mean, running_sum, smoothstep
 from stabilize.geometry.visual_motion import apply_homographies
 from stabilize.path.residual import PROBES_MIN
+from stabilize.path.shake import SHAKE_SIGMA_S, rms
 from stabilize.runtime import spool
 
 LONG_SIDE_MAX_PX = 640  # the default size of the analysis, in whose pixels the tracker's noise is constant
@@ -32,6 +35,10 @@ NOISE_EXCESS = 1.0, 1.15  # noise over that which is tolerated
 HARMFUL_PX = VISIBLE_PX, 0.33  # acceleration from which a wrong correction shows
 STANDARD_ERRORS = 2.0  # The acceleration beyond so many of them is significant.
 SIGNIFICANT_FRACTIONS, SIGNIFICANT_PX = (0.4, 0.6), (0.18, 0.3)  # Either much of it or a visible amount must be.
+# Parallax gives real clips a `FitQuality.deformation_ratio` of up to 0.3, and rippling light or a crowd 0.3 to 2.
+DEFORMATION_RATIOS = 0.3, 0.5
+SHAKE_PER_ACCELERATION, VISIBLE_SHAKE_PX = 2.0, 0.5  # what a vibration counts as in that ratio, and its least shake
+ALONG_LINES_FRACTION = 1 / 3  # At least so much of a deformation varies along the rows, unless it is a vibration.
 JUDGED_PAIRS_MIN = 30  # A shot with fewer measured pairs is corrected without the check.
 FADE_SIGMA_S = 0.5  # of the confidence between two stretches
 
@@ -48,6 +55,19 @@ class FitQuality:
     """Mean standard error of the fit."""
     spread_px: float
     """Median residual of the matches that support the fit."""
+    shake_px: float = 0.0
+    """RMS shake of the fitted homographies, as the median over the frame."""
+    deformation_px: float = 0.0
+    """The same for the fitted meshes, unless they show a rolling shutter."""
+
+    @property
+    def deformation_ratio(self) -> float:
+        """How much the tracked layer deforms, relative to the motion that a path would remove.
+
+        If its parts sway against each other nearly as far as the whole does, the sway of the whole may be their own.
+        """
+        removable_px = hypot(self.shake_px, SHAKE_PER_ACCELERATION * self.acceleration_px, VISIBLE_SHAKE_PX)
+        return self.deformation_px / removable_px
 
     @property
     def noise_ratio(self) -> float:
@@ -64,7 +84,8 @@ class FitQuality:
     def confidence(self) -> float:
         """From 1 down to 0, where neither the matches nor the standard errors confirm that a correction would help.
 
-        Noisy matches alone do not lower it: many of them still give a precise fit, as under parallax.
+        Noisy matches alone do not lower it: many of them still give a precise fit, as under parallax. A layer that
+        deforms does, because the errors of its matches do not average out.
         """
         acceleration_px = np.array(self.acceleration_px)
         significant_px = acceleration_px - STANDARD_ERRORS * self.error_px
@@ -72,7 +93,8 @@ class FitQuality:
         by_fraction = smoothstep(significant_px / max(self.acceleration_px, VISIBLE_PX), *SIGNIFICANT_FRACTIONS)
         by_amount = smoothstep(significant_px, *SIGNIFICANT_PX)
         is_harmless = 1 - smoothstep(acceleration_px, *HARMFUL_PX)
-        return float(np.max([by_matches, by_fraction, by_amount, is_harmless]))
+        is_rigid = 1 - smoothstep(np.array(self.deformation_ratio), *DEFORMATION_RATIOS)
+        return float(is_rigid * np.max([by_matches, by_fraction, by_amount, is_harmless]))
 
 
 def confidence_of_frames(motion: Motion, shots: Sequence[slice]) -> Float:
@@ -111,7 +133,8 @@ def fit_quality(motion: Motion, pairs: NDArray[np.intp]) -> FitQuality:
     moving = pairs if motion.duplicate is None else pairs[motion.duplicate[pairs] == 0]
     if not len(moving):
         return FitQuality(0.0, 0.0, 0.0, 0.0)
-    lag = round(rate_factor(motion.timeline.interval_s * len(pairs) / len(moving)))
+    interval_s = motion.timeline.interval_s * len(pairs) / len(moving)
+    lag = round(rate_factor(interval_s))
 
     # `Motion.match_residual` is the matches' deviation from the homography in each of a few parts of the frame.
     extent = motion.geometry.half_extent
@@ -128,7 +151,26 @@ def fit_quality(motion: Motion, pairs: NDArray[np.intp]) -> FitQuality:
         unexplained_px=px_per_unit * unexplained,
         error_px=0.0 if motion.error is None else px_per_unit * float(motion.error[moving].mean()),
         spread_px=px_per_unit * float(np.median(motion.residual[moving])),
+        shake_px=px_per_unit * _shake(fitted_flow - mesh_flow, interval_s),
+        deformation_px=px_per_unit * _deformation(mesh_flow, interval_s),
     )
+
+
+def _deformation(mesh_flow: Float, interval_s: float) -> float:
+    """Return the shake of a flow (m, k, 2) in the parts of the frame, or less if it is that of a rolling shutter.
+
+    A vibration shifts whole rows of the sensor, which are columns in a rotated video, and leaves little else.
+    """
+    grid = mesh_flow.reshape(-1, *MATCH_PARTS, 2)
+    without_lines = (grid - grid.mean(axis, keepdims=True) for axis in (1, 2))
+    along_lines = min(_shake(flow.reshape(mesh_flow.shape), interval_s) for flow in without_lines)
+    return min(_shake(mesh_flow, interval_s), along_lines / ALONG_LINES_FRACTION)
+
+
+def _shake(flow: Float, interval_s: float) -> float:
+    """Return the RMS shake to which a flow (m, k, 2) adds up, as the median over its k places."""
+    paths, sigma = complex_points(running_sum(flow)).T, in_frames(SHAKE_SIGMA_S, interval_s)
+    return float(np.median([rms(np.abs(high_pass(path, sigma))) for path in paths]))
 
 
 def _acceleration(flow: Float, lag: int) -> float:
