@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core import MATCH_PARTS, Float, Motion
-from stabilize.geometry.frame_rate import rate_factor
+from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, rate_factor
 from stabilize.geometry.grid import cell_centres, sample
 from stabilize.geometry.similarity import complex_points
 from stabilize.geometry.smoothing import high_pass, in_frames, mirrored_mean, running_sum, smoothstep
@@ -35,9 +35,10 @@ NOISE_EXCESS = 1.0, 1.15  # noise over that which is tolerated
 HARMFUL_PX = VISIBLE_PX, 0.33  # acceleration from which a wrong correction shows
 STANDARD_ERRORS = 2.0  # The acceleration beyond so many of them is significant.
 SIGNIFICANT_FRACTIONS, SIGNIFICANT_PX = (0.4, 0.6), (0.18, 0.3)  # Either much of it or a visible amount must be.
-# Parallax gives real clips a `FitQuality.deformation_ratio` of up to 0.3, and rippling light or a crowd 0.3 to 2.
-DEFORMATION_RATIOS = 0.3, 0.5
-SHAKE_PER_ACCELERATION, VISIBLE_SHAKE_PX = 2.0, 0.5  # what a vibration counts as in that ratio, and its least shake
+# Parallax gives real clips a `FitQuality.deformation_ratio` of up to 0.35, and rippling light or a crowd up to 1.2.
+DEFORMATION_RATIOS = 0.35, 0.5
+SHAKE_PER_ACCELERATION, SHAKE_PER_TRAVEL = 2.0, 4.0  # what a vibration and a travel count as in that ratio
+VISIBLE_SHAKE_PX = 0.5  # the least shake that it assumes
 ALONG_LINES_FRACTION = 1 / 3  # At least so much of a deformation varies along the rows, unless it is a vibration.
 JUDGED_PAIRS_MIN = 30  # A shot with fewer measured pairs is corrected without the check.
 FADE_SIGMA_S = 0.5  # of the confidence between two stretches
@@ -59,15 +60,17 @@ class FitQuality:
     """RMS shake of the fitted homographies, as the median over the frame."""
     deformation_px: float = 0.0
     """The same for the fitted meshes, unless they show a rolling shutter."""
+    travel_px: float = 0.0
+    """RMS of the steady flow in 1/30 s apart from its shift. It shows that the camera travels through the scene."""
 
     @property
     def deformation_ratio(self) -> float:
-        """How much the tracked layer deforms, relative to the motion that a path would remove.
+        """How much the tracked layer deforms, relative to the camera's motion, which causes parallax and wobble.
 
         If its parts sway against each other nearly as far as the whole does, the sway of the whole may be their own.
         """
-        removable_px = hypot(self.shake_px, SHAKE_PER_ACCELERATION * self.acceleration_px, VISIBLE_SHAKE_PX)
-        return self.deformation_px / removable_px
+        vibration_px, travel_px = SHAKE_PER_ACCELERATION * self.acceleration_px, SHAKE_PER_TRAVEL * self.travel_px
+        return self.deformation_px / hypot(self.shake_px, vibration_px, travel_px, VISIBLE_SHAKE_PX)
 
     @property
     def noise_ratio(self) -> float:
@@ -153,7 +156,15 @@ def fit_quality(motion: Motion, pairs: NDArray[np.intp]) -> FitQuality:
         spread_px=px_per_unit * float(np.median(motion.residual[moving])),
         shake_px=px_per_unit * _shake(fitted_flow - mesh_flow, interval_s),
         deformation_px=px_per_unit * _deformation(mesh_flow, interval_s),
+        travel_px=px_per_unit * _travel(fitted_flow, interval_s),
     )
+
+
+def _travel(flow: Float, interval_s: float) -> float:
+    """Return how far the k places of a flow (m, k, 2) move steadily against their mean in 1/30 s, as their median."""
+    steady = complex_points(mirrored_mean(flow, in_frames(SHAKE_SIGMA_S, interval_s)))
+    speed = np.abs(steady - steady.mean(axis=1, keepdims=True)) * REFERENCE_INTERVAL_S / interval_s
+    return float(np.median(np.sqrt(np.mean(speed**2, axis=0))))
 
 
 def _deformation(mesh_flow: Float, interval_s: float) -> float:

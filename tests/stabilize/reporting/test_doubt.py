@@ -85,13 +85,14 @@ def test_any_one_sign_of_a_gain_keeps_the_correction(acceleration, unexplained, 
     assert FitQuality(acceleration, unexplained, error, 0.3).confidence == confidence
 
 
-def swaying(deformation_px, shake=0.0, phase_axes=(10, 17)):
+def swaying(deformation_px, shake=0.0, phase_axes=(10, 17), zoom=1.0):
     """A layer that sways by 2 px, and whose parts sway with phases of their own along some axes of the mesh."""
     angle = 2 * np.pi * 0.6 * np.arange(FRAMES) / 30
     phase = np.random.default_rng(2).uniform(0, 2 * np.pi, (*phase_axes, 2))
     mesh = np.diff(deformation_px * PX * np.sin(angle[:, None, None, None] + phase), axis=0) * np.ones((10, 17, 1))
     shift = np.diff(2 * PX * np.sin(angle))[:, None] + shake * SHIFT
-    return motion_of(shift, mesh=mesh.astype(np.float16), error=fractions(0.02 * PX))
+    motion = motion_of(shift, mesh=mesh.astype(np.float16), error=fractions(0.02 * PX))
+    return replace(motion, H_next_prev=motion.H_next_prev @ np.diag([zoom, zoom, 1]))
 
 
 @pytest.mark.parametrize(
@@ -100,10 +101,11 @@ def swaying(deformation_px, shake=0.0, phase_axes=(10, 17)):
         (swaying(0.3), 1),
         (swaying(3), 0),
         (swaying(3, shake=3), 1),
+        (swaying(3, zoom=1.01), 1),
         (swaying(3, phase_axes=(10, 1)), 1),
         (swaying(3, phase_axes=(1, 17)), 1),
     ],
-    ids=["parallax", "rippling light", "the same with strong shake", "slow jello", "rotated jello"],
+    ids=["parallax", "rippling light", "the same with strong shake", "a walk on a gimbal", "slow jello", "rotated jello"],
 )
 def test_the_sway_of_a_layer_that_deforms_as_much_is_not_corrected(motion, confidence):
     assert confidence_of_frames(motion, motion.shots) == pytest.approx(confidence)
