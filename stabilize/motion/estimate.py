@@ -21,6 +21,7 @@ from stabilize.motion.stream import Keep, MotionStream, picture_size, tracker_pa
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import Shown, View, prepare_view
 from stabilize.runtime.parallel import cores, map_in_order, prefetch
+from stabilize.runtime.processes import ChildProcess
 from stabilize.runtime.progress import FrameProgress
 from stabilize.settings import MotionConfig
 from stabilize.video.stereo_packing import Packing
@@ -98,12 +99,14 @@ def estimate_frames(
     observed: bool = False,
     on_flow: FlowCallback | None = None,
     excluded_at: Callable[[int], Float32] | None = None,
+    helpers: Sequence[ChildProcess] = (),
 ) -> Generator[tuple[int, FrameMotion]]:
     """Yield the motion of each frame with the number of its part (`motion.parts`). See `estimate_motion`.
 
     With `first_pts`, the timestamp of the video's first frame, `pictures` may start at the warm-up of any part.
     `observed` adds the details of `motion.observer` to each frame. `on_flow` is not called for stereo video.
     `excluded_at` returns `View.excluded` for a timestamp, if the regions of the settings move (`MovingRegions.at`).
+    `helpers` take over some stages (`motion.offloading`).
     """
     logger.info(
         "analysing %dx%d frames at %dx%d with %s, against %s",
@@ -124,6 +127,7 @@ def estimate_frames(
                 first_pts=first,
                 look_ahead_max=look_ahead_max,
                 observed=observed,
+                helpers=helpers,
                 parameters=parameters,
             )
 

@@ -1,13 +1,15 @@
 """The interface of the steps through which `MotionStream` passes each frame."""
 
 from collections.abc import Iterable
-from typing import Protocol
+from typing import Any, Protocol
 
 
 class Stage[In, Out](Protocol):
     """Passes frames on in their order, at most `look_ahead` frames late."""
 
-    look_ahead: int
+    @property
+    def look_ahead(self) -> int:
+        """The number of later frames that a frame may wait for."""
 
     def push(self, frame: In, /) -> list[Out]:
         """Add a frame, and return those that are decided now."""
@@ -19,3 +21,28 @@ class Stage[In, Out](Protocol):
 def push_all[In, Out](stage: Stage[In, Out], frames: Iterable[In], is_end: bool = False) -> list[Out]:
     """Push frames through a stage, and return those that are decided; at the end of a video, all."""
     return [one for frame in frames for one in stage.push(frame)] + (stage.finish() if is_end else [])
+
+
+class Chain:
+    """Several stages that act as one."""
+
+    def __init__(self, stages: Iterable[Stage[Any, Any]]) -> None:
+        self._stages = list(stages)
+
+    @property
+    def look_ahead(self) -> int:
+        """The sum of those of the stages."""
+        return sum(stage.look_ahead for stage in self._stages)
+
+    def push(self, frame: Any, /) -> list[Any]:
+        """Add a frame, and return those that the last stage has decided now."""
+        return self._run([frame], is_end=False)
+
+    def finish(self) -> list[Any]:
+        """Return the frames that are waiting in any stage."""
+        return self._run([], is_end=True)
+
+    def _run(self, frames: list[Any], is_end: bool) -> list[Any]:
+        for stage in self._stages:
+            frames = push_all(stage, frames, is_end)
+        return frames

@@ -1,7 +1,7 @@
 """Estimate motion as the frames arrive: push a frame, and get back those whose motion is final."""
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from typing import Any
@@ -14,6 +14,7 @@ from stabilize.motion.edge_change import EdgeMeter
 from stabilize.motion.fitting.camera import CameraEstimator
 from stabilize.motion.fitting.still import StillFilter
 from stabilize.motion.layers.assignment import LayerAssigner
+from stabilize.motion.layers.coherence_meter import CoherenceMeter
 from stabilize.motion.layers.drift import DriftFilter
 from stabilize.motion.layers.masking import RegionFilter
 from stabilize.motion.layers.outline import Outliner
@@ -23,15 +24,17 @@ from stabilize.motion.log import log_pair
 from stabilize.motion.objects.tracker import ObjectTracker
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.observer import TrackedPoints
+from stabilize.motion.offloading import offload
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.shots import ShotFilter
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.sphere.atlas import Atlas
-from stabilize.motion.stage import Stage, push_all
+from stabilize.motion.stage import Chain, Stage, push_all
 from stabilize.motion.tracking.stored_matches import median_residuals
 from stabilize.motion.tracking.tracks import Tracker
 from stabilize.motion.tracking.view import Shown, View, prepare_view
 from stabilize.nets.person_segmentation import people_net
+from stabilize.runtime.processes import ChildProcess
 from stabilize.settings import MotionConfig
 
 SPHERE_WIDTH_FACTOR = 1.5  # Width of a 360-degree frame over `long_side`. The atlas has three quarters of that.
@@ -76,6 +79,7 @@ class MotionStream:
         look_ahead_max: Largest number of frames that a frame may wait for; None for no limit.
         parameters: The thresholds of all stages.
         observed: Whether to add `FrameMotion.tracked` and `FrameMotion.fit`.
+        helpers: Processes for the layers and the camera fit. Frames then return later, but are the same.
     """
 
     def __init__(
@@ -89,8 +93,9 @@ class MotionStream:
         look_ahead_max: int | None = None,
         parameters: MotionParameters = PARAMETERS,
         observed: bool = False,
+        helpers: Sequence[ChildProcess] = (),
     ) -> None:
-        self._observed = observed
+        self._observed, self._helpers = observed, helpers
         self._tracked: dict[int, TrackedPoints] = {}  # of the observed frames whose motion is not final, by timestamp
         self._tracker_parameters = tracker_parameters(geometry, config, parameters)
         delays = parameters.look_ahead
@@ -141,13 +146,19 @@ class MotionStream:
             yield RegionFilter(excluded)
         if config.reference:
             yield DriftFilter(delays.drift_frames * is_whole, parameters, tick_s=tick_s)
-        if config.overlays == "auto":
-            shakes = config.scene == "shaking"
-            yield LayerAssigner(tick_s, parameters, live=not is_whole, scene_shakes=shakes, locks=config.reference)
         smoothed = delays.smoother_frames if budget is None else min(delays.live_smoother_frames, budget)
-        yield CameraEstimator(geometry, tick_s, config, parameters, smoothed, observed=self._observed)
+        camera: Stage[Any, Any]
+        camera = CameraEstimator(geometry, tick_s, config, parameters, smoothed, observed=self._observed)
         if not config.reference:
-            yield StillFilter(geometry.half_extent, 2 / max(size), tick_s, parameters, delays.still_frames * is_whole)
+            still = StillFilter(geometry.half_extent, 2 / max(size), tick_s, parameters, delays.still_frames * is_whole)
+            camera = Chain([camera, still])
+        if config.overlays != "auto":
+            yield camera
+            return
+        yield CoherenceMeter(tick_s, parameters, keeps_pixels=config.reference)
+        shakes, locks = config.scene == "shaking", config.reference
+        layers = LayerAssigner(tick_s, parameters, live=not is_whole, scene_shakes=shakes, locks=locks)
+        yield from offload([layers, camera], self._helpers)
 
     @property
     def look_ahead(self) -> int:

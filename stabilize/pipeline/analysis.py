@@ -15,6 +15,7 @@ from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.layers.moving_regions import MovingRegions, empty_masks, has_moving_regions
 from stabilize.motion.observation import FrameMotion, PairCallback
 from stabilize.motion.observer import FlowCallback
+from stabilize.motion.offloading import start_helpers
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.records import FrameCallback, collect, make_timeline
 from stabilize.motion.sources import CLASSICAL_SOURCES, SOURCES, further_sources
@@ -27,7 +28,7 @@ from stabilize.pipeline.rules import require_analysis
 from stabilize.pipeline.sphere_layout import LayoutCheck
 from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.runtime import spool
-from stabilize.runtime.parallel import prefetch
+from stabilize.runtime.parallel import cores, has_cores_alone, prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.settings import MotionConfig
 from stabilize.settings.config import Config
@@ -48,6 +49,8 @@ logger = logging.getLogger(__name__)
 
 READERS = {"gray": read_luma, "rgb": read_rgb}
 READ_AHEAD_FRAMES = 16  # decoded before the analysis needs them
+HELPER_FRAMES_MIN = 120  # A shorter analysis is nearly over by the time that a helper process has started.
+CORES_PER_HELPER, HELPERS_MAX = 2, 2
 EXCERPT_LONG_SIDE_PX = 480  # The check of a log needs only the rotation, not the detail of local motion.
 
 
@@ -107,7 +110,8 @@ def measure_excerpt(info: MediaInfo, config: Config, timeline: Timeline, frames:
     """
     pts = timeline.pts[frames]
     logger.info("the log is checked from %.2f to %.2f s", *timeline.time_s[frames][[0, -1]])
-    excerpt = replace(info, span=replace(info.span, start=int(pts[0]), stop=int(pts[-1]) + 1))
+    span = replace(info.span, start=int(pts[0]), stop=int(pts[-1]) + 1)
+    excerpt = replace(info, span=span, video=replace(info.video, frames=len(pts)))
     long_side = min(config.motion.long_side, EXCERPT_LONG_SIDE_PX)
     tracking = replace(config.motion, flow=MotionConfig().flow, long_side=long_side, mesh=False)
     try:
@@ -184,8 +188,18 @@ class Analyser:
                 observed=self.observed,
                 on_flow=self.on_flow,
                 excluded_at=None if regions is None else regions.at,
+                helpers=stack.enter_context(start_helpers(self._helper_count())),
                 parameters=self.parameters,
             )
+
+    def _helper_count(self) -> int:
+        """Return the number of processes that take over stages; none in a program that uses the library."""
+        motion = self.config.motion
+        # Other routes pass pixels on, and sending those takes longer than it saves.
+        is_default_route = motion.overlays == "auto" and not motion.reference and not self.geometry.is_sphere
+        is_long = self.info.video.frames >= HELPER_FRAMES_MIN
+        pays = is_default_route and is_long and has_cores_alone() and motion_look_ahead(self.config) is None
+        return min(cores() // CORES_PER_HELPER, HELPERS_MAX) if pays else 0
 
     def collect(self, frames: Iterable[FrameMotion], on_frame: FrameCallback | None = None) -> Motion:
         """Return the motion of the estimated frames."""

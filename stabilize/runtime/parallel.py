@@ -31,6 +31,11 @@ def is_own_process() -> bool:
     return _processes > 0
 
 
+def has_cores_alone() -> bool:
+    """Return whether this process is one of our commands, and shares the cores with no other of ours."""
+    return _processes == 1
+
+
 def prepare_process(processes: int = 1) -> None:
     """Configure a process that we own. `processes` is the number of processes that share the cores.
 

@@ -15,7 +15,6 @@ import cv2
 import numpy as np
 
 from stabilize.core import Float32
-from stabilize.geometry.coherence import Gradients, coherence
 from stabilize.geometry.frame_rate import RateMeter
 from stabilize.motion.layers.cell_flow import TINY, Cells, join_steps, pair_cells
 from stabilize.motion.layers.classifier import BACKGROUND, MOVER, RIDER
@@ -24,7 +23,7 @@ from stabilize.motion.layers.overlays import overlay_regions
 from stabilize.motion.layers.rules import NEIGHBOURS, discount_sway
 from stabilize.motion.parameters import MotionParameters
 from stabilize.motion.tracking.corners import Corners
-from stabilize.motion.tracking.view import Assignment, View, without_pixels
+from stabilize.motion.tracking.view import Assignment, View
 
 
 @dataclass(slots=True)
@@ -43,8 +42,8 @@ class _Pair:
 class LayerAssigner:
     """Passes views on with their `assignment`, at most `look_ahead` frames late; at once if it is `live`.
 
-    `tick_s` is the time base in seconds. `scene_shakes` says that no calm layer is the background. Unless the view
-    `locks` onto key frames, the views lose their images, which saves memory while they wait.
+    `tick_s` is the time base in seconds. `scene_shakes` says that no calm layer is the background, and `locks` that the
+    view locks onto key frames. The views must have passed a `CoherenceMeter`.
     """
 
     def __init__(
@@ -71,11 +70,12 @@ class LayerAssigner:
         previous, self._previous, pair, decided = self._previous, view, None, []
         if previous is None or view.is_cut:
             decided = self.finish()
-            self._start_shot(view)
+            self._start_shot()
         elif not view.is_duplicate:  # In a duplicate, everything stops at once, which would pass for shake.
             pair = self._add_pair(previous, view)
-            view = replace(view, coherence=self._compare_gradients(view))
-        self._waiting.append((view if self._locks else without_pixels(view), pair))
+            if view.coherence is not None:
+                self._coherence.append(view.coherence)
+        self._waiting.append((view, pair))
         if self._live:
             period = self._thresholds.live_update_steps * self._stride
             if pair is not None and self._pair_count % period == period // 2:
@@ -97,12 +97,11 @@ class LayerAssigner:
     def _window_pairs(self) -> int:
         return self._thresholds.window_steps * self._stride
 
-    def _start_shot(self, view: View) -> None:
+    def _start_shot(self) -> None:
         self._pairs: list[_Pair] = []
         self._coherence: deque[Float32] = deque(
             maxlen=self._thresholds.window_steps // self._thresholds.coherence_steps
         )
-        self._gradients = Gradients(view.picture.gray)
         self.latest, self._overlay_area = None, 0.0
         self._pair_count = self._decided_count = 0  # pairs of the shot: so far, and up to the latest window
 
@@ -111,14 +110,6 @@ class LayerAssigner:
         self._pairs = [*self._pairs, pair][-self._window_pairs :]
         self._pair_count += 1
         return pair
-
-    def _compare_gradients(self, view: View) -> Float32 | None:
-        """Record and return the coherence of the latest pair's later view, if one is due."""
-        if self._pair_count % (self._thresholds.coherence_steps * self._stride):
-            return None
-        earlier, self._gradients = self._gradients, Gradients(view.picture.gray)
-        self._coherence.append(coherence(earlier, self._gradients))
-        return self._coherence[-1]
 
     def _decide(self) -> None:
         """Classify the window that ends with the latest pair, unless the shot is too short for that."""

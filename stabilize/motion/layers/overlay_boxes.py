@@ -8,11 +8,12 @@ from stabilize.core import FrameGeometry
 from stabilize.geometry.coherence import BLOCK_PX
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S
 from stabilize.motion.layers.assignment import LayerAssigner
+from stabilize.motion.layers.coherence_meter import CoherenceMeter
 from stabilize.motion.layers.overlays import overlay_regions
 from stabilize.motion.layers.regions import displayed_px
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.sources import SOURCES
-from stabilize.motion.stage import push_all
+from stabilize.motion.stage import Chain, push_all
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import Shown, prepare_view
 
@@ -29,7 +30,8 @@ def overlay_boxes(
     for frames in excerpts:
         views = map(prepare_view, enumerate(image for _, image in frames))
         assigner = LayerAssigner(REFERENCE_INTERVAL_S, parameters, live=False)
-        push_all(assigner, list(follow_views(views, SOURCES["klt"], parameters=parameters)), is_end=True)
+        stages = Chain([CoherenceMeter(REFERENCE_INTERVAL_S, parameters), assigner])
+        push_all(stages, follow_views(views, SOURCES["klt"], parameters=parameters), is_end=True)
         if assigner.latest is not None:
             masks.append(assigner.latest.overlay)
         size = frames[0][1].shape[1], frames[0][1].shape[0]

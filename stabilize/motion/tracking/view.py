@@ -90,10 +90,10 @@ def prepare_view(shown: Shown) -> View:
 
 
 def without_pixels(view: View) -> View:
-    """Return the view with only the statistics of its image, which is a tenth of the data."""
+    """Return the view with only the thumbnail and the statistics of its image, which is a tenth of the data."""
     picture = view.picture
     empty = Picture(picture.gray[:0].copy(), picture.coarse[:0].copy(), picture.mean, picture.deviation)
-    return replace(view, picture=empty, thumbnail=view.thumbnail[:0])
+    return replace(view, picture=empty)
 
 
 def sharpness(picture: Picture) -> float:

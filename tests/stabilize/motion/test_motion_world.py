@@ -10,9 +10,10 @@ from stabilize.core import FrameGeometry
 from stabilize.geometry.visual_motion import moved_points
 from stabilize.motion.estimate import estimate_motion
 from stabilize.motion.layers.assignment import LayerAssigner
+from stabilize.motion.layers.coherence_meter import CoherenceMeter
 from stabilize.motion.parameters import PARAMETERS
 from stabilize.motion.sources import SOURCES
-from stabilize.motion.stage import push_all
+from stabilize.motion.stage import Chain, push_all
 from stabilize.motion.tracking.tracks import follow_views
 from stabilize.motion.tracking.view import prepare_view
 from stabilize.settings import MotionConfig
@@ -32,7 +33,8 @@ def errors_px(frames, steps, fps=30, **keywords):
 
 def assigned(frames):
     views = list(follow_views(map(prepare_view, enumerate(frames)), SOURCES["klt"]))
-    return push_all(LayerAssigner(1 / 30, PARAMETERS, live=False), views, True)[1:]
+    stages = Chain([CoherenceMeter(1 / 30, PARAMETERS), LayerAssigner(1 / 30, PARAMETERS, live=False)])
+    return push_all(stages, views, True)[1:]
 
 
 @pytest.mark.parametrize("fps", [30, 90])

@@ -1,5 +1,6 @@
 """More cores bring more threads and processes, and change no result."""
 
+from concurrent.futures import wait
 from dataclasses import asdict
 from fractions import Fraction
 from itertools import islice
@@ -11,11 +12,12 @@ import pytest
 
 from stabilize import Config
 from stabilize.config import with_settings
-from stabilize.pipeline import analyse, stabilize_video
+from stabilize.pipeline import analyse, analysis, stabilize_video
 from stabilize.pipeline.checkpoints import helper_processes, parts
 from stabilize.pipeline.source import select_video
 from stabilize.pipeline.source_check import with_source_video
 from stabilize.runtime import parallel
+from stabilize.runtime.processes import ChildProcess
 from stabilize.storage.checkpoints import CheckpointFolder
 from stabilize.video.decode import frame_reader, reader
 from stabilize.video.decode.open_input import reopen
@@ -95,6 +97,27 @@ def test_helpers_measure_the_motion_of_one_process(long_clip, tmp_path, pretend_
     found = measure_in_parts(long_clip, tmp_path, lambda stage, done, total: counts.append(done))
     np.testing.assert_equal(asdict(with_source_video(found, select_video(long_clip, Config()))), asdict(alone))
     assert counts == sorted(counts) and counts[-1] == FRAMES
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("count", "interval_s"), [(2, Fraction(1, 30)), (16, Fraction(1, 30)), (16, Fraction(2))])
+def test_stages_in_helpers_measure_the_same_motion(tmp_path, pretend_cores, monkeypatch, count, interval_s):
+    clip = write_walk(tmp_path / "walk.mp4", 1 / interval_s)
+    pretend_cores(1)
+    alone = analyse(clip, Config())
+    pretend_cores(count)
+    submit, calls = ChildProcess.submit, []
+
+    def submit_and_wait(helper, function, *args):  # so that the stages move at once, however slow the machine is
+        calls.append((helper, function.__name__))
+        wait([future := submit(helper, function, *args)])
+        return future
+
+    monkeypatch.setattr(analysis, "HELPER_FRAMES_MIN", FRAMES)
+    monkeypatch.setattr(ChildProcess, "submit", submit_and_wait)
+    np.testing.assert_equal(asdict(analyse(clip, Config())), asdict(alone))
+    working = {helper for helper, name in calls if name == "_push"}
+    assert len(working) == min(count // 2, 2) and not any(helper.is_alive for helper in working)
 
 
 @pytest.mark.slow

@@ -34,3 +34,21 @@ def log_at_both_levels():
     for name in ("stabilize.motion", "stabilize.path"):
         logging.getLogger(name).info("100 %% of %.0s", sys.stdin)  # an argument that cannot be pickled
         logging.getLogger(name).debug("detail")
+
+
+class RunningSum:
+    """A stage of the analysis that returns the sum of all numbers up to each, late."""
+
+    look_ahead = 3
+
+    def __init__(self):
+        self.total, self.waiting = 0, []
+
+    def push(self, number):
+        self.total += number
+        self.waiting.append(self.total)
+        return [self.waiting.pop(0)] if len(self.waiting) > self.look_ahead else []
+
+    def finish(self):
+        waiting, self.waiting = self.waiting, []
+        return waiting
