@@ -102,14 +102,14 @@ def interpolate_gaps(values: Float, known: NDArray[np.bool_]) -> Float:
 
 
 def high_pass[Signal: (Float, NDArray[np.complex128])](path: Signal, sigma: float) -> Signal:
-    """High-pass filter a path (n,) by subtracting its Gaussian mean over `sigma` samples.
+    """High-pass filter a path (n, ...) by subtracting its Gaussian mean over `sigma` samples.
 
     The ends are extended by point reflection, so a straight line gives 0 everywhere.
     """
     pad = int(KERNEL_SIGMAS * sigma) + 1 if len(path) > 1 else 0
-    padded = np.pad(path, pad, mode="reflect", reflect_type="odd")
-    columns = gaussian_mean(np.stack([padded.real, padded.imag], axis=1), sigma)
-    smooth = complex_points(columns) if np.iscomplexobj(path) else columns[:, 0]
+    padded = np.pad(path, [(pad, pad)] + [(0, 0)] * (path.ndim - 1), mode="reflect", reflect_type="odd")
+    columns = gaussian_mean(np.stack([padded.real, padded.imag], axis=-1), sigma)
+    smooth = complex_points(columns) if np.iscomplexobj(path) else columns[..., 0]
     return np.asarray((padded - smooth)[pad : pad + len(path)], path.dtype)
 
 

@@ -94,9 +94,8 @@ def _local_shake(local: Complex, is_measured: NDArray[np.bool_], interval_s: flo
     if not len(known):
         return np.zeros(len(local))
     steps = interpolate_columns(np.arange(len(local)), known, local[known], axis=0)
-    paths = (probe_steps.cumsum() for probe_steps in steps)
-    shakes = [high_pass(path, in_frames(SHAKE_SIGMA_S, interval_s)) for path in paths]
-    return np.asarray(np.sqrt(np.mean(np.abs(shakes) ** 2, axis=0)))
+    shakes = high_pass(steps.T.cumsum(axis=0), in_frames(SHAKE_SIGMA_S, interval_s))
+    return np.asarray(np.sqrt(np.mean(np.abs(shakes) ** 2, axis=1)))
 
 
 def _shakier_fraction(motion: Motion, pairs: slice, source: Float) -> Float:

@@ -15,11 +15,11 @@ from numpy.typing import NDArray
 from stabilize.core import MATCH_PARTS, Float, Motion
 from stabilize.geometry.frame_rate import REFERENCE_INTERVAL_S, rate_factor
 from stabilize.geometry.grid import cell_centres, sample
-from stabilize.geometry.similarity import complex_points
+from stabilize.geometry.similarity import Complex, complex_points
 from stabilize.geometry.smoothing import high_pass, in_frames, mirrored_mean, running_sum, smoothstep
 from stabilize.geometry.visual_motion import apply_homographies
 from stabilize.path.residual import PROBES_MIN
-from stabilize.path.shake import SHAKE_SIGMA_S, rms
+from stabilize.path.shake import SHAKE_SIGMA_S
 from stabilize.runtime import spool
 
 LONG_SIDE_MAX_PX = 640  # the default size of the analysis, in whose pixels the tracker's noise is constant
@@ -163,8 +163,7 @@ def fit_quality(motion: Motion, pairs: NDArray[np.intp]) -> FitQuality:
 def _travel(flow: Float, interval_s: float) -> float:
     """Return how far the k places of a flow (m, k, 2) move steadily against their mean in 1/30 s, as their median."""
     steady = complex_points(mirrored_mean(flow, in_frames(SHAKE_SIGMA_S, interval_s)))
-    speed = np.abs(steady - steady.mean(axis=1, keepdims=True)) * REFERENCE_INTERVAL_S / interval_s
-    return float(np.median(np.sqrt(np.mean(speed**2, axis=0))))
+    return _median_rms(steady - steady.mean(axis=1, keepdims=True)) * REFERENCE_INTERVAL_S / interval_s
 
 
 def _deformation(mesh_flow: Float, interval_s: float) -> float:
@@ -180,8 +179,13 @@ def _deformation(mesh_flow: Float, interval_s: float) -> float:
 
 def _shake(flow: Float, interval_s: float) -> float:
     """Return the RMS shake to which a flow (m, k, 2) adds up, as the median over its k places."""
-    paths, sigma = complex_points(running_sum(flow)).T, in_frames(SHAKE_SIGMA_S, interval_s)
-    return float(np.median([rms(np.abs(high_pass(path, sigma))) for path in paths]))
+    shake = high_pass(complex_points(running_sum(flow)), in_frames(SHAKE_SIGMA_S, interval_s))
+    return _median_rms(shake)
+
+
+def _median_rms(values: Complex) -> float:
+    """Return the median over k places of the RMS of their values (m, k)."""
+    return float(np.median(np.sqrt(np.mean(np.abs(values) ** 2, axis=0))))
 
 
 def _acceleration(flow: Float, lag: int) -> float:

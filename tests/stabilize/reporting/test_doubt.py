@@ -105,7 +105,7 @@ def swaying(deformation_px, shake=0.0, phase_axes=(10, 17), zoom=1.0):
         (swaying(3, phase_axes=(10, 1)), 1),
         (swaying(3, phase_axes=(1, 17)), 1),
     ],
-    ids=["parallax", "rippling light", "the same with strong shake", "a walk on a gimbal", "slow jello", "rotated jello"],
+    ids=["parallax", "rippling light", "with strong shake", "a walk on a gimbal", "slow jello", "rotated jello"],
 )
 def test_the_sway_of_a_layer_that_deforms_as_much_is_not_corrected(motion, confidence):
     assert confidence_of_frames(motion, motion.shots) == pytest.approx(confidence)
