@@ -7,11 +7,11 @@ leaves and light that it has followed. Cancelling that would make the background
 
 import numpy as np
 
-from stabilize.core import Float, Motion
+from stabilize.core import Float, Motion, MotionModel
 from stabilize.fusion.pair_motion import CHUNK_FRAMES, PairMeasurements, pairs_of_shot, split_motion
 from stabilize.geometry.crop import IDENTITY
 from stabilize.geometry.parameters import PX
-from stabilize.geometry.smoothing import in_frames, mirrored_mean
+from stabilize.geometry.smoothing import in_frames, mirrored_mean, running_maximum
 from stabilize.geometry.visual_motion import mesh_nodes
 from stabilize.runtime import spool
 
@@ -21,7 +21,7 @@ SHAKE_MIN = 0.05 * PX  # A shake per pair below this is tracking noise, which sa
 def mesh_drift(motion: Motion, measurements: PairMeasurements, sigma_s: float) -> Float:
     """Return the part (n-1, 4) of each step that the mesh adds on average over a Gaussian window of `sigma_s`.
 
-    It is 0 as far as a gyro log is trusted, because the step is then blended with the log's.
+    It is 0 for a still camera, and as far as a gyro log is trusted, whose step is blended in.
     """
     nodes = mesh_nodes(motion)
     by_mesh = np.zeros_like(measurements.step)
@@ -35,7 +35,17 @@ def mesh_drift(motion: Motion, measurements: PairMeasurements, sigma_s: float) -
     for pairs in map(pairs_of_shot, motion.shots):
         drift[pairs] = mirrored_mean(by_mesh[pairs] - _lens_part(by_mesh[pairs], whole[pairs], sigma), sigma)
     drift[:, 0] = 0  # The homography's prior resists a zoom, and leaves the rest of a true one to the mesh.
-    return drift * is_measured * (1 - measurements.trust[:, None])
+    weight = (1 - measurements.trust) * (1 - _nearness_to_rest(motion, sigma))
+    return drift * is_measured * weight[:, None]
+
+
+def _nearness_to_rest(motion: Motion, sigma: float) -> Float:
+    """Return 1 for the pairs (n-1,) of a still camera, and fall smoothly to 0 around them, since a step would jerk."""
+    is_still = motion.model == MotionModel.STILL
+    if motion.duplicate is not None:
+        is_still &= motion.duplicate == 0
+    widened = running_maximum(is_still.astype(np.float64), 2 * round(2 * sigma) + 1)
+    return mirrored_mean(widened, sigma / 3).round(6)  # so that 1 stays exact
 
 
 def _lens_part(by_mesh: Float, whole: Float, sigma: float) -> Float:

@@ -96,8 +96,8 @@ class FitQuality:
         by_fraction = smoothstep(significant_px / max(self.acceleration_px, VISIBLE_PX), *SIGNIFICANT_FRACTIONS)
         by_amount = smoothstep(significant_px, *SIGNIFICANT_PX)
         is_harmless = 1 - smoothstep(acceleration_px, *HARMFUL_PX)
-        is_rigid = 1 - smoothstep(np.array(self.deformation_ratio), *DEFORMATION_RATIOS)
-        return float(is_rigid * np.max([by_matches, by_fraction, by_amount, is_harmless]))
+        keeps_shape = 1 - smoothstep(np.array(self.deformation_ratio), *DEFORMATION_RATIOS)
+        return float(keeps_shape * np.max([by_matches, by_fraction, by_amount, is_harmless]))
 
 
 def confidence_of_frames(motion: Motion, shots: Sequence[slice]) -> Float:

@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 
+from stabilize.core import MotionModel
 from stabilize.fusion.camera_path import camera_path
 from stabilize.settings import FuseConfig
 from tests.stabilize.path.jittering_camera import FRAMES, PX, SHIFT, motion_of
@@ -17,6 +18,14 @@ def travel_px(shift, mesh, **options):
 
 def test_the_ground_that_runs_past_a_side_window_does_not_move_the_background():
     assert travel_px(SHIFT, PX * GROUND) == pytest.approx(SHIFT.sum(axis=0) / PX, abs=0.3)
+
+
+def test_a_camera_that_has_stopped_stays_exactly_still():
+    moves = np.arange(FRAMES - 1) < 50
+    mesh = (moves[:, None, None, None] * PX * GROUND * np.ones((17, 1))).astype(np.float16)
+    model = np.where(moves, MotionModel.HOMOGRAPHY, MotionModel.STILL).astype(np.uint8)
+    step = camera_path(motion_of(SHIFT * moves[:, None], mesh=mesh, model=model), FuseConfig(wobble_s=0)).step
+    assert not step[~moves, 1:].any()
 
 
 def test_a_locked_view_keeps_the_whole_motion():
