@@ -11,15 +11,22 @@ from contextlib import ExitStack, contextmanager, suppress
 from itertools import count
 from typing import Any
 
-from stabilize.errors import MotionError
+from stabilize.errors import StabilizeError
 from stabilize.motion.stage import Chain, Stage, push_all
+from stabilize.runtime import memory
 from stabilize.runtime.parallel import prepare_process
 from stabilize.runtime.processes import ChildExitError, ChildProcess
 
 BATCH_FRAMES = 6  # in one message
-BATCHES_MAX = 16  # on their way; it must exceed a window of the layers, which release many frames at once
+BATCHES_MAX = 16  # on their way, before this process waits. That is over a window of the layers at 30 fps.
 _keys = count()
 _hosted: dict[int, Stage[Any, Any]] = {}  # in a helper, the stages that have moved there
+
+
+class HelperError(StabilizeError):
+    """A helper process has died. The usual cause is a lack of memory, so the exit code is that of a shortage."""
+
+    exit_code = memory.EXIT_CODE
 
 
 @contextmanager
@@ -44,7 +51,7 @@ class OffloadedStage[In, Out]:
     """A stage that runs in a helper process, and so returns its frames later than its `look_ahead` says.
 
     Raises:
-        MotionError: The helper has died.
+        HelperError: The helper has died.
     """
 
     def __init__(self, stage: Stage[In, Out], helper: ChildProcess) -> None:
@@ -86,7 +93,7 @@ def _wait_for[T](future: Future[T]) -> T:
     try:
         return future.result()
     except ChildExitError as error:
-        raise MotionError(f"the analysis has stopped, because {error}; run the command again") from error
+        raise HelperError(f"the analysis has stopped, because {error}; run the command again") from error
 
 
 def _prepare(_: Stage[Any, Any]) -> None:

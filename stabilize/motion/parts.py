@@ -86,7 +86,7 @@ def in_parts(
             else:
                 if not (is_end and follower):
                     return
-            open_parts.popleft().stream.finish()  # which frees its state in a helper process
+            open_parts.popleft().stream.close()
 
     for view in views:
         first_pts = view.pts if first_pts is None else first_pts

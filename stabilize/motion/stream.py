@@ -24,7 +24,7 @@ from stabilize.motion.log import log_pair
 from stabilize.motion.objects.tracker import ObjectTracker
 from stabilize.motion.observation import FrameMotion
 from stabilize.motion.observer import TrackedPoints
-from stabilize.motion.offloading import offload
+from stabilize.motion.offloading import OffloadedStage, offload
 from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.shots import ShotFilter
 from stabilize.motion.sources import SOURCES
@@ -79,7 +79,7 @@ class MotionStream:
         look_ahead_max: Largest number of frames that a frame may wait for; None for no limit.
         parameters: The thresholds of all stages.
         observed: Whether to add `FrameMotion.tracked` and `FrameMotion.fit`.
-        helpers: Processes for the layers and the camera fit. Frames then return later, but are the same.
+        helpers: Processes for the layers and the camera fit. Frames then return later than `look_ahead` says.
     """
 
     def __init__(
@@ -188,6 +188,12 @@ class MotionStream:
     def finish(self) -> list[FrameMotion]:
         """Return the frames that are still waiting at the end of the video."""
         return self._run([], is_end=True)
+
+    def close(self) -> None:
+        """Discard the frames that are still waiting, so that no state stays in a helper process."""
+        for stage in self._stages:
+            if isinstance(stage, OffloadedStage):
+                stage.finish()
 
     def _run(self, frames: list[Any], is_end: bool) -> list[FrameMotion]:
         """Pass views through all stages, and return the frames whose motion is final."""

@@ -30,6 +30,7 @@ from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.runtime import spool
 from stabilize.runtime.parallel import cores, has_cores_alone, prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
+from stabilize.runtime.resources import total_memory_bytes
 from stabilize.settings import MotionConfig
 from stabilize.settings.config import Config
 from stabilize.storage.input_files import fingerprint_inputs
@@ -49,8 +50,10 @@ logger = logging.getLogger(__name__)
 
 READERS = {"gray": read_luma, "rgb": read_rgb}
 READ_AHEAD_FRAMES = 16  # decoded before the analysis needs them
-HELPER_FRAMES_MIN = 120  # A shorter analysis is nearly over by the time that a helper process has started.
-CORES_PER_HELPER, HELPERS_MAX = 2, 2
+# The processes that take over stages of the analysis (`motion.offloading`).
+OFFLOADED_FRAMES_MIN = 120  # A shorter analysis is nearly over by the time that one has started.
+STAGE_PROCESSES_MAX, CORES_PER_STAGE_PROCESS = 2, 2
+MEMORY_PER_STAGE_PROCESS_BYTES = 1 << 30  # of the machine; each needs about a tenth of that
 EXCERPT_LONG_SIDE_PX = 480  # The check of a log needs only the rotation, not the detail of local motion.
 
 
@@ -188,18 +191,21 @@ class Analyser:
                 observed=self.observed,
                 on_flow=self.on_flow,
                 excluded_at=None if regions is None else regions.at,
-                helpers=stack.enter_context(start_helpers(self._helper_count())),
+                helpers=stack.enter_context(start_helpers(self._stage_process_count())),
                 parameters=self.parameters,
             )
 
-    def _helper_count(self) -> int:
+    def _stage_process_count(self) -> int:
         """Return the number of processes that take over stages; none in a program that uses the library."""
         motion = self.config.motion
         # Other routes pass pixels on, and sending those takes longer than it saves.
         is_default_route = motion.overlays == "auto" and not motion.reference and not self.geometry.is_sphere
-        is_long = self.info.video.frames >= HELPER_FRAMES_MIN
+        is_long = self.info.video.frames >= OFFLOADED_FRAMES_MIN
         pays = is_default_route and is_long and has_cores_alone() and motion_look_ahead(self.config) is None
-        return min(cores() // CORES_PER_HELPER, HELPERS_MAX) if pays else 0
+        if not pays:
+            return 0
+        by_memory = total_memory_bytes() // MEMORY_PER_STAGE_PROCESS_BYTES
+        return min(cores() // CORES_PER_STAGE_PROCESS, by_memory, STAGE_PROCESSES_MAX)
 
     def collect(self, frames: Iterable[FrameMotion], on_frame: FrameCallback | None = None) -> Motion:
         """Return the motion of the estimated frames."""

@@ -4,9 +4,8 @@ from concurrent.futures import Future
 
 import pytest
 
-from stabilize.errors import MotionError
 from stabilize.motion import offloading
-from stabilize.motion.offloading import BATCH_FRAMES, BATCHES_MAX, OffloadedStage, start_helpers
+from stabilize.motion.offloading import BATCH_FRAMES, BATCHES_MAX, HelperError, OffloadedStage, start_helpers
 from stabilize.motion.stage import push_all
 from tests.stabilize.runtime.child_tasks import RunningSum, die
 
@@ -53,5 +52,5 @@ def test_a_helper_that_dies_ends_the_analysis_with_an_error():
         helper = LateHelper(process)
         helper.ready.set_result(None)
         process.submit(die)
-        with pytest.raises(MotionError):
+        with pytest.raises(HelperError):
             push_all(OffloadedStage(RunningSum(), helper), NUMBERS, is_end=True)

@@ -40,6 +40,7 @@ def pretend_cores(monkeypatch):
 
     monkeypatch.setattr(frame_reader, "_PIXELS_PER_THREAD", 1000)
     monkeypatch.setattr(helper_processes, "total_memory_bytes", lambda: 32 << 30)
+    monkeypatch.setattr(analysis, "total_memory_bytes", lambda: 32 << 30)
     return pretend
 
 
@@ -113,7 +114,7 @@ def test_stages_in_helpers_measure_the_same_motion(tmp_path, pretend_cores, monk
         wait([future := submit(helper, function, *args)])
         return future
 
-    monkeypatch.setattr(analysis, "HELPER_FRAMES_MIN", FRAMES)
+    monkeypatch.setattr(analysis, "OFFLOADED_FRAMES_MIN", FRAMES)
     monkeypatch.setattr(ChildProcess, "submit", submit_and_wait)
     np.testing.assert_equal(asdict(analyse(clip, Config())), asdict(alone))
     working = {helper for helper, name in calls if name == "_push"}
