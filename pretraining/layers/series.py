@@ -1,6 +1,7 @@
 """Which situations the layer classifier is trained on, and how many shots show each."""
 
 from dataclasses import dataclass
+from math import pi
 from typing import Literal
 
 type Situations = tuple[tuple[str, list[str]], ...]
@@ -17,7 +18,8 @@ class Series:
     """Without any, the camera and the things are drawn by their frequencies."""
     scene: Literal["clip", "dim", "wall", "abstract", "sky", "night sky"] = "clip"
     """What a generated camera films. Abstract shots have only random patterns, and are not compressed."""
-    has_jello: bool = False
+    jello_rad: tuple[float, float] | None = None
+    """The range of the phase by which the waves of a vibrating rolling shutter advance in each frame."""
 
 
 RARE_SHOTS: Situations = (
@@ -104,6 +106,8 @@ VIBRATING_SHOTS: Situations = (
     ("recorded", ["mount"]),
 )
 """Views through a vibrating rolling shutter, whose bands of rows resemble a rattling mount, and real mounts."""
+WAVING_SHOTS: Situations = tuple((camera, []) for camera in ("braced", "hand", "gimbal", "recorded", "tripod"))
+"""A vibration near a multiple of the frame rate, whose slow waves resemble things that sway."""
 SCREEN_SHOTS: Situations = (
     *(("fixed", ["scrolling_page"]),) * 3,
     *((camera, ["split_screen"]) for camera in ("braced", "hand")),
@@ -142,7 +146,8 @@ SERIES = {
     "outlined": Series(950, OUTLINED_SHOTS, "dim"),
     "veiled": Series(620, VEILED_SHOTS),
     "vehicle": Series(280, VEHICLE_SHOTS),
-    "vibrating": Series(260, VIBRATING_SHOTS, has_jello=True),
+    "vibrating": Series(260, VIBRATING_SHOTS, jello_rad=(0.6, pi)),
+    "waving": Series(140, WAVING_SHOTS, jello_rad=(0.15, 0.6)),
     "screens": Series(160, SCREEN_SHOTS),
     "lone object": Series(80, tuple((camera, []) for camera in MOVING_CAMERAS), "sky"),
     "eclipse": Series(60, tuple((camera, ["moon"]) for camera in MOVING_CAMERAS), "night sky"),

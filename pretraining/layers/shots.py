@@ -4,7 +4,7 @@ import zlib
 from collections.abc import Callable
 from dataclasses import dataclass
 from fractions import Fraction
-from functools import cache
+from functools import cache, partial
 from itertools import product
 
 import av
@@ -115,8 +115,8 @@ def generate_shot(series_name: str, number: int) -> Shot:
                 cover = np.maximum(cover, np.not_equal(np.array(behind[::8]), np.array(images[::8])).mean(axis=0))
     cover = np.asarray(cv2.resize(cover, cell_grid(*images[0].shape)[::-1], interpolation=cv2.INTER_AREA), float)
 
-    if series.has_jello or rng.random() < (0.15 if names else 0.7):
-        disturb = _jello if series.has_jello else DISTURBANCES[rng.choice(DEGRADATIONS)]
+    if series.jello_rad or rng.random() < (0.15 if names else 0.7):
+        disturb = partial(_jello, series.jello_rad) if series.jello_rad else DISTURBANCES[rng.choice(DEGRADATIONS)]
         images, flow = _degrade(images, flow, disturb, rng)
     if series.scene != "abstract":
         images = _compress(images, int(rng.triangular(8, 21, 38)))
@@ -173,10 +173,10 @@ def _compress(images: list[Gray], crf: int) -> list[Gray]:
     return [np.array(frame.to_ndarray()[:height], np.uint8) for frame in decoded]
 
 
-def _jello(footage: Footage, rng: Generator) -> Footage:
+def _jello(phases_rad: tuple[float, float], footage: Footage, rng: Generator) -> Footage:
     """Add the vibration of a motor under a rolling shutter. With about one wave per frame, it resembles two layers."""
     axis = int(rng.random() < 0.8)  # along which the sensor is read
-    waves, phase_per_frame = log_uniform(rng, 0.4, 3), rng.uniform(0.6, np.pi) * rng.choice([-1, 1])
+    waves, phase_per_frame = log_uniform(rng, 0.4, 3), rng.uniform(*phases_rad) * rng.choice([-1, 1])
     phase_per_px = 2 * np.pi * waves / footage.images[0].shape[1 - axis]
     peak_px = log_uniform(rng, 0.5, 3) * rng.permutation([1, rng.uniform(0, 1)])
     phase = rng.uniform(0, 2 * np.pi, 2)

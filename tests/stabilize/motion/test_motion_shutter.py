@@ -38,6 +38,22 @@ def test_a_vibrating_sensor_is_measured_line_by_line(waves, is_upright):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("waves", "hz"), [(1, 1.5), (1.6, 2)])
+def test_slow_waves_are_not_things_that_sway(waves, hz):
+    y, x = np.indices((360, 640), np.float32)
+    world, shake = scene(1).astype(np.uint8), np.random.default_rng(0).normal(50, 0.4, (75, 2)).tolist()
+    steps = 2 * np.pi * hz / 30 * np.arange(75) / 2.4  # `sway_px` advances by 2.4 rad in each
+    maps = [(x + dx - sway_px(y, float(step), waves), y + dy) for step, (dx, dy) in zip(steps, shake, strict=True)]
+    frames = (cv2.remap(world, *one, cv2.INTER_CUBIC) for one in maps)
+    motion = estimate_motion(enumerate(frames), FrameGeometry(640, 360), Fraction(1, 30), MotionConfig())
+    points = np.dstack([x, y])[15::30, 20::40].reshape(-1, 2).astype(np.float64)
+    true = np.diff([sway_px(points[:, 1], step, waves) for step in steps], axis=0)
+    at = np.tile(motion.geometry.to_unit(points), (74, 1, 1))
+    missed = (moved_points(motion, slice(0, 74), at) - at)[..., 0] * 320 + np.diff(shake, axis=0)[:, :1] - true
+    assert np.sqrt(np.mean(missed**2)) < 0.3 * np.sqrt(np.mean(true**2))
+
+
+@pytest.mark.slow
 def test_a_train_that_fills_some_rows_is_no_vibration():
     world, frames = scene(0).astype(np.uint8), []
     for frame in range(20):
