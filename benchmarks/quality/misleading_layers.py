@@ -69,7 +69,7 @@ FRAMES = 120
 POINT_SPACING_PX = 24
 TRAVEL_MAX_PX = 200  # of the camera, so that most points stay in the frame
 CLEAN_RATIO, SHAKE_MARGIN_PX = 2.0, 0.3
-PUBLISHED_CASES, PUBLISHED_SEED = 20, 9146
+PUBLISHED_CASES, PUBLISHED_SEED = 20, 27110
 
 
 @dataclass(frozen=True, slots=True)

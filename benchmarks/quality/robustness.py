@@ -68,7 +68,7 @@ FRAME_RATES = (24, 30, 60, 120, 240)
 TRIPODS, BUMPED_TRIPODS = 0.12, 0.6  # fraction of all cases, and of those with a bump
 CLEAN_RATIO, CLEAN_MARGIN_PX, VIBRATION_RATIO = 1.5, 0.1, 0.4
 PASS_RATE_MIN = 0.9
-PUBLISHED_CASES, PUBLISHED_SEED = 200, 9146
+PUBLISHED_CASES, PUBLISHED_SEED = 200, 27110
 type Cause = Literal["path", "encoder", "estimate"]
 """A case fails even with the true motion, or with that motion as it was encoded, or only with the estimated motion."""
 
