@@ -16,6 +16,7 @@ from stabilize.geometry.visual_motion import mesh_nodes
 from stabilize.runtime import spool
 
 SHAKE_MIN = 0.05 * PX  # A shake per pair below this is tracking noise, which says nothing about the lens.
+SHOT_SIGMAS = 1, 3  # lengths of a shot, in widths of the window, between which a drift comes to differ from shake
 
 
 def mesh_drift(motion: Motion, measurements: PairMeasurements, sigma_s: float) -> Float:
@@ -33,7 +34,8 @@ def mesh_drift(motion: Motion, measurements: PairMeasurements, sigma_s: float) -
     sigma = in_frames(sigma_s, motion.timeline.interval_s)
     drift = np.zeros_like(by_mesh)
     for pairs in map(pairs_of_shot, motion.shots):
-        drift[pairs] = mirrored_mean(by_mesh[pairs] - _lens_part(by_mesh[pairs], whole[pairs], sigma), sigma)
+        of_scene = by_mesh[pairs] - _lens_part(by_mesh[pairs], whole[pairs], sigma)
+        drift[pairs] = np.interp(len(of_scene) / sigma, SHOT_SIGMAS, (0, 1)) * mirrored_mean(of_scene, sigma)
     drift[:, 0] = 0  # The homography's prior resists a zoom, and leaves the rest of a true one to the mesh.
     weight = (1 - measurements.trust) * (1 - _nearness_to_rest(motion, sigma))
     return drift * is_measured * weight[:, None]
