@@ -27,22 +27,23 @@ class Chain:
     """Several stages that act as one."""
 
     def __init__(self, stages: Iterable[Stage[Any, Any]]) -> None:
-        self._stages = list(stages)
+        self.stages = list(stages)
 
     @property
     def look_ahead(self) -> int:
         """The sum of those of the stages."""
-        return sum(stage.look_ahead for stage in self._stages)
+        return sum(stage.look_ahead for stage in self.stages)
 
     def push(self, frame: Any, /) -> list[Any]:
         """Add a frame, and return those that the last stage has decided now."""
-        return self._run([frame], is_end=False)
+        return self.run([frame], is_end=False)
 
     def finish(self) -> list[Any]:
         """Return the frames that are waiting in any stage."""
-        return self._run([], is_end=True)
+        return self.run([], is_end=True)
 
-    def _run(self, frames: list[Any], is_end: bool) -> list[Any]:
-        for stage in self._stages:
+    def run(self, frames: list[Any], is_end: bool) -> list[Any]:
+        """Pass frames through one stage after the other, like `push_all`."""
+        for stage in self.stages:
             frames = push_all(stage, frames, is_end)
         return frames

@@ -29,7 +29,7 @@ from stabilize.motion.parameters import PARAMETERS, MotionParameters
 from stabilize.motion.shots import ShotFilter
 from stabilize.motion.sources import SOURCES
 from stabilize.motion.sphere.atlas import Atlas
-from stabilize.motion.stage import Chain, Stage, push_all
+from stabilize.motion.stage import Chain, Stage
 from stabilize.motion.tracking.stored_matches import median_residuals
 from stabilize.motion.tracking.tracks import Tracker
 from stabilize.motion.tracking.view import Shown, View, prepare_view
@@ -107,14 +107,14 @@ class MotionStream:
             parameters, flash_delay, tick_s=tick_s if is_whole else REFERENCE_INTERVAL_S, is_eager=not is_whole
         )
         # The stage of the camera turns each `View` into a `FrameMotion`.
-        self._stages: list[Stage[Any, Any]] = [shots]
+        stages: list[Stage[Any, Any]] = [shots]
         if geometry.is_sphere:
             from stabilize.motion.sphere.camera import RotationEstimator  # imported late: most videos are flat
 
-            self._stages.append(RotationEstimator(geometry, tick_s, config, parameters, Atlas(size), observed=observed))
+            stages.append(RotationEstimator(geometry, tick_s, config, parameters, Atlas(size), observed=observed))
         else:
             live_budget = None if is_whole else budget - shots.look_ahead
-            self._stages += self._flat_stages(geometry, tick_s, config, parameters, budget=live_budget)
+            stages += self._flat_stages(geometry, tick_s, config, parameters, budget=live_budget)
         self._config = config
         self._point_tracker: Tracker | None = None  # for views that arrive without matches
         self._last: View | None = None
@@ -125,7 +125,7 @@ class MotionStream:
         is_thorough = is_whole and not geometry.is_sphere  # live video has no time for people, and borrows no strips
         net = people_net() if is_thorough else None
         self._edges = EdgeMeter(geometry, tick_s) if is_thorough else None
-        self._stages += [self._edges] if self._edges else []
+        self._chain = Chain([*stages, self._edges] if self._edges else stages)
         self._outliner = None if net is None else Outliner(net, geometry.rotation, parameters)
         self._half_extent = geometry.half_extent
         self._px_per_unit = geometry.half_long_px
@@ -163,7 +163,7 @@ class MotionStream:
     @property
     def look_ahead(self) -> int:
         """Frames that the motion of a frame may wait for. Without `look_ahead_max`, it follows the frame rate."""
-        return sum(stage.look_ahead for stage in self._stages)
+        return self._chain.look_ahead
 
     def push(self, view: View | Shown) -> list[FrameMotion]:
         """One more frame, prepared or as it is shown."""
@@ -191,14 +191,13 @@ class MotionStream:
 
     def close(self) -> None:
         """Discard the frames that are still waiting, so that no state stays in a helper process."""
-        for stage in self._stages:
+        for stage in self._chain.stages:
             if isinstance(stage, OffloadedStage):
                 stage.finish()
 
     def _run(self, frames: list[Any], is_end: bool) -> list[FrameMotion]:
         """Pass views through all stages, and return the frames whose motion is final."""
-        for stage in self._stages:
-            frames = push_all(stage, frames, is_end)
+        frames = self._chain.run(frames, is_end)
         for frame in frames:
             log_pair(frame, self._time_s(frame.pts), self._px_per_unit)
         if self._observed:
