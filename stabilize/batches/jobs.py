@@ -4,8 +4,9 @@ import hashlib
 import json
 import os
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import groupby
 from pathlib import Path
 from typing import Unpack
@@ -22,10 +23,12 @@ from stabilize.gyro.readers import logs_beside
 from stabilize.notes import files as notes
 from stabilize.notes.messages import Message
 from stabilize.notes.note import Note, without_label
+from stabilize.pipeline.clocks import clip_clock
 from stabilize.pipeline.plan import with_output_rate
 from stabilize.settings.config import Config
-from stabilize.settings.options.calls import with_options
+from stabilize.settings.options.calls import apply_options, check_keywords
 from stabilize.settings.options.keywords import Options
+from stabilize.settings.options.times import OpenClock, is_frame_time
 from stabilize.settings.overrides import with_overwrite
 from stabilize.storage.input_files import fingerprint_inputs
 from stabilize.storage.motion_file import fingerprint
@@ -131,9 +134,18 @@ def find_jobs(
         InputError: A source is missing, no video was found, or a list cannot be read.
         UsageError: A list is invalid, or two clips have the same output.
     """
-    shared_config = with_options(config, **options)
+    check_keywords("find_jobs", options, Options.__annotations__)
+    config_of = per_clip(partial(apply_options, config, options), options.values())
     on_note = None if note is None else lambda message: note(without_label(message))
-    return collect_jobs(sources, folder, lambda _: shared_config, note=on_note, join=join)
+    return collect_jobs(sources, folder, config_of, note=on_note, join=join)
+
+
+def per_clip(resolve: Callable[[OpenClock], Config], given: Iterable[object]) -> ConfigOf:
+    """Return the settings of each clip. They are resolved for each one only if a `given` value counts its frames."""
+    if any(map(is_frame_time, given)):
+        return lambda source: resolve(partial(clip_clock, source))
+    shared_config = resolve(lambda _: None)
+    return lambda _: shared_config
 
 
 def collect_jobs(

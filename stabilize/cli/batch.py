@@ -3,8 +3,8 @@
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
-from functools import cache, lru_cache, partial
+from dataclasses import dataclass, replace
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -80,8 +80,7 @@ class BatchRequest:
 
     sources: list[Path]
     output: Path | None
-    config: Config
-    config_file: Path | None = None
+    choices: Choices
     logs: Path | None = None
     """Folder of gyroscope logs."""
     join: bool = False
@@ -108,12 +107,11 @@ def batch(
     as_json: Json = False,
 ) -> None:
     """Stabilise many videos. To resume an interrupted batch, run the same command again."""
-    config = choices.resolve()
     if not sources:
         raise UsageError("no input was given: name videos, folders or a .csv list (SRC...)")
     memory_max_bytes = None if max_memory is None else round(max_memory * 1e9)
     limits = {"at_once": at_once, "memory_max_bytes": memory_max_bytes, "scheduler": scheduler}
-    request = BatchRequest(sources, output, config, choices.file, logs, join)
+    request = BatchRequest(sources, output, choices, logs, join)
     if tune:
         if watch or as_json:
             raise UsageError("--tune is interactive and cannot be used with --watch or --json; remove them")
@@ -143,19 +141,24 @@ def watch_clips(request: BatchRequest, quiet: bool, as_json: bool, **limits: Any
 
 def _job_finder(request: BatchRequest, quiet: bool) -> Callable[[], list[Job]]:
     """Return a function that finds the clips and checks all files of the batch. It prints each note once."""
-    from stabilize.batches.jobs import collect_jobs, with_rate_of
+    from stabilize.batches.jobs import collect_jobs, per_clip, with_rate_of
     from stabilize.batches.run import check_jobs
     from stabilize.cli.summary import announce_substitute, show_warnings
     from stabilize.files.images import is_pattern
     from stabilize.video.chapters.detection import find_chapter_pair
     from stabilize.video.image_sequence import DEFAULT_FPS
 
-    folder, inputs = _folder(request.output), [*request.sources, request.config_file]
+    folder, inputs = _folder(request.output), [*request.sources, request.choices.file]
     suggest_kernels(quiet)
     note = cache(lambda message: show_warnings([message]))
     announce = cache(announce_substitute)
     chapter_pair = lru_cache(maxsize=1)(find_chapter_pair)  # --watch asks again every few seconds
-    config_of = partial(with_rate_of, config=request.config)
+    choices = request.choices
+    given = [*choices.values.values(), choices.duration]
+    settings_of = per_clip(lambda open_clock: replace(choices, open_clock=open_clock).resolve(), given)
+
+    def config_of(source: Path) -> Config:
+        return with_rate_of(source, settings_of(source))
 
     def find() -> list[Job]:
         jobs = collect_jobs(request.sources, folder, config_of, note=note, join=request.join)
@@ -185,7 +188,7 @@ def _tune_clips(request: BatchRequest, quiet: bool, *, port: int, browser: bool,
         _steady(jobs, folder, quiet, False, None, **limits)
     except BatchError as error:  # other settings may help
         failure = error
-    if tune_batch(jobs, folder, port, browser, [*request.sources, request.config_file]):
+    if tune_batch(jobs, folder, port, browser, [*request.sources, request.choices.file]):
         _steady(with_tuned(jobs, folder), folder, quiet, False, None, **limits)
     elif failure is not None:
         raise failure

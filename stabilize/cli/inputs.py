@@ -17,6 +17,7 @@ from stabilize.terminal.printing import complain, print_note
 if TYPE_CHECKING:
     from stabilize.files.image_names import ImageSequence
     from stabilize.settings.config import Config
+    from stabilize.video.frame_clock import FrameClock
 
 PIPE = "-"  # standard input or output
 
@@ -64,6 +65,20 @@ def video_file(
             warnings = write_sequence_video(pictures, config.decode.fps, file, step, converts_colour=converts_colour)
         warnings += sequence_warnings(pictures, None if is_for_showing else output)
         yield Input(file, name, pictures, source, warnings)
+
+
+def clock_of(sources: Sequence[Path], motion_file: Path | None, config: Config) -> FrameClock | None:
+    """Return the clock of a command's input: of its images, its first video or its saved motion; None for a pipe."""
+    from stabilize.cli.saved import is_trf
+    from stabilize.pipeline.clocks import even_clock, open_clock
+    from stabilize.storage.motion_file import load_motion
+
+    if sources and str(sources[0]) == PIPE:
+        return None
+    if sources and (pictures := find_sequence(sources)) is not None:
+        return even_clock(len(pictures.files), config.decode.fps)
+    analysed = None if motion_file is None or is_trf(motion_file) else load_motion(motion_file)[0].timeline
+    return open_clock(sources[0] if sources else None, analysed)
 
 
 def scratch_parent(output: Path) -> Path | None:

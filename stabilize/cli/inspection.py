@@ -1,5 +1,6 @@
 """The command `inspect`: the stages of a run as a video, an image or a page."""
 
+from functools import partial
 from pathlib import Path
 from typing import Annotated
 
@@ -20,6 +21,7 @@ from stabilize.cli.arguments import (
 from stabilize.cli.inputs import base_name, find_sequence, source_files, video_file
 from stabilize.cli.options import Choices, with_settings_options
 from stabilize.runtime.parallel import prepare_process
+from stabilize.settings.options.times import seconds_of
 from stabilize.terminal.printing import say, say_json
 
 Output = Annotated[
@@ -34,7 +36,7 @@ Show = Annotated[
 ]
 At = Annotated[
     str | None,
-    typer.Option("--at", metavar="TIME", help="Time of a .png, in seconds or as MM:SS (default: the middle)."),
+    typer.Option("--at", metavar="TIME", help="Time of a .png, written as for --start (default: the middle)."),
 ]
 PanelSize = Annotated[
     int | None, typer.Option("--panel-size", metavar="PX", help="Long side of each panel (default: 480 or 640).")
@@ -79,7 +81,8 @@ def inspect(
     sequence = find_sequence([source])
     name = base_name(source, sequence)
     target = output_file(output, name.with_name(f"{name.stem}_inspect.mp4"))
-    request = InspectionRequest(target, show or None, at, panel_size, save_flow)
+    at_s = None if at is None else seconds_of("--at", at, partial(choices.open_clock, config))
+    request = InspectionRequest(target, show or None, at_s, panel_size, save_flow)
     request.check_files(
         [motion, path, choices.file, *source_files(source, sequence, config, gyro)], config.encode.overwrite
     )

@@ -4,6 +4,7 @@ import inspect
 import typing
 from collections.abc import Callable, Collection, Iterable
 from copy import copy
+from dataclasses import replace
 from enum import StrEnum
 from functools import cache, partial, wraps
 from pathlib import Path
@@ -17,6 +18,7 @@ from stabilize.settings.config_file import to_toml
 from stabilize.settings.entry import Entry
 from stabilize.settings.options.choices import Choices as Choices  # noqa: PLC0414
 from stabilize.settings.options.choices import keyword_of, options, section_of
+from stabilize.settings.options.times import Clock
 from stabilize.settings.overrides import with_settings
 from stabilize.settings.presets import PRESETS, preset_values
 from stabilize.settings.reference import schema_text
@@ -140,6 +142,7 @@ def with_settings_options(
             given = {name: arguments.pop(name) for name in (*names, *SHORTHANDS) if name in arguments}
             given |= {"set": arguments.pop("settings"), "overwrite": arguments.get("overwrite")}
             choices = Choices.of(given, arguments.pop("config"), defaults)
+            choices = replace(choices, open_clock=partial(_open_clock, arguments))
             del arguments["help_all"]  # its callback has handled it
             print_config, print_schema = arguments.pop("print_config"), arguments.pop("print_schema")
             if print_config or print_schema:
@@ -162,6 +165,14 @@ def with_settings_options(
         return wrapper
 
     return decorate
+
+
+def _open_clock(arguments: dict[str, Any], config: Config) -> Clock | None:
+    """Return the clock of the input that the arguments of a command name."""
+    from stabilize.cli.inputs import clock_of
+
+    source = arguments.get("source") or arguments.get("video")
+    return clock_of(arguments.get("sources") or ([Path(source)] if source else []), arguments.get("motion"), config)
 
 
 def _hidden(annotation: Any) -> Any:

@@ -3,9 +3,10 @@
 import os
 import sys
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -32,7 +33,7 @@ from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files.collisions import File
 from stabilize.files.leftovers import temporary_folder
 from stabilize.runtime.parallel import prepare_process, run_meanwhile
-from stabilize.settings.parsing import parse_clock
+from stabilize.settings.options.times import Clock, seconds_of
 from stabilize.terminal.printing import complain
 from stabilize.terminal.progress import progress
 from stabilize.terminal.shell import quote
@@ -98,11 +99,12 @@ def run(
     """Stabilise a video, keeping its audio, subtitles and metadata where possible. Rolling shutter (jello) is
     corrected. With a gyro log, OIS is modelled too.
     """
-    config, sources, silent = choices.resolve(), sources or [], quiet or as_json
+    sources, silent = sources or [], quiet or as_json
     source = require_video(sources[0] if sources else None)
     chapters = find_chapters(sources, silent) if join else []
     warnings = search_warnings(sources, chapters, silent) if join else ()
     source, pictures = (chapters[0], None) if join else (source, find_sequence(sources))
+    from stabilize.pipeline.clocks import joined_clock
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.request import RunRequest
 
@@ -119,8 +121,10 @@ def run(
         local_workers=scheduler is None,
     )
     if not join and pictures is None and (len(sources) > 1 or os.path.isdir(source)):
-        _run_several(sources, config, request, choices.file, quiet=quiet, as_json=as_json)
+        _run_several(sources, choices, request, quiet=quiet, as_json=as_json)
         return
+    choices = replace(choices, open_clock=lambda _: joined_clock(chapters)) if join else choices
+    config = choices.resolve()
     if not names_file(output):
         name = output_file(output, _default_output(source, pictures, config, request))
         request = replace(request, target=name, replaces_preview=request.preview)
@@ -131,7 +135,7 @@ def run(
         with _preload_gyro_code(config):
             plan = plan_run(found.file, config, request)
         if preview is not None:
-            plan = _plan_preview(plan, preview, silent=silent)
+            plan = _plan_preview(plan, preview, partial(choices.open_clock, config), silent=silent)
         write_clip(plan, quiet, as_json, warnings=(*warnings, *found.warnings), source=found.argument)
 
 
@@ -221,9 +225,7 @@ def _executor(request: RunRequest) -> AbstractContextManager[Executor | None]:
     return process_executor(count) if scheduler is None else cluster_executor(scheduler, count)
 
 
-def _run_several(
-    sources: list[Path], config: Config, request: RunRequest, config_file: Path | None, *, quiet: bool, as_json: bool
-) -> None:
+def _run_several(sources: list[Path], choices: Choices, request: RunRequest, *, quiet: bool, as_json: bool) -> None:
     from stabilize.video.encode.containers import CONTAINERS
 
     if request.target is None and len(sources) == 2 and os.path.isfile(sources[0]) and not os.path.lexists(sources[1]):
@@ -240,7 +242,7 @@ def _run_several(
     from stabilize.cli import batch
 
     folder = None if request.target is None else Path(request.target)
-    clips = batch.BatchRequest(sources, folder, config, config_file)
+    clips = batch.BatchRequest(sources, folder, choices)
     batch.steady_clips(clips, quiet, as_json, scheduler=request.scheduler)
 
 
@@ -255,13 +257,14 @@ def _default_output(source: Path, pictures: ImageSequence | None, config: Config
     return default_output(name, config.encode.named_codec)
 
 
-def _plan_preview(plan: RunPlan, text: str, *, silent: bool) -> RunPlan:
+def _plan_preview(plan: RunPlan, text: str, open_clock: Callable[[], Clock | None], *, silent: bool) -> RunPlan:
     """Return the plan for `--preview SECONDS[@TIME]`, given that of the whole video."""
     from stabilize.pipeline.preview_plan import plan_preview
 
     seconds, _, at = text.partition("@")
-    length_s, at_s = parse_clock(seconds), parse_clock(at) if at else None
-    if not isinstance(length_s, float) or not 0 < length_s <= PREVIEW_S_MAX or isinstance(at_s, str):
+    length_s = seconds_of("--preview", seconds, open_clock, after_s=0.0)
+    at_s = seconds_of("--preview", at, open_clock) if at else None
+    if not 0 < length_s <= PREVIEW_S_MAX:
         raise UsageError(f"--preview {text}: give a duration of up to {PREVIEW_S_MAX} seconds, such as 5 or 5@1:23")
     preview = plan_preview(plan, length_s, at_s)
     if not silent:

@@ -13,7 +13,6 @@ from stabilize.files.images import is_pattern
 from stabilize.inspection.sheets import PANELS, SPHERE_PANELS
 from stabilize.notes.messages import Message, Option
 from stabilize.pipeline.plan import RunPlan
-from stabilize.settings.parsing import parse_clock
 from stabilize.settings.schema import brief
 from stabilize.video.encode.containers import CONTAINERS
 
@@ -28,7 +27,7 @@ class InspectionRequest:
 
     target: Path
     show: str | Sequence[str] | None = None
-    at: float | str | None = None
+    at_s: float | None = None
     panel_size: int | None = None
     save_flow: Path | None = None
 
@@ -47,6 +46,8 @@ class InspectionRequest:
                     Option("--end"),
                 )
             )
+        if self.at_s is not None and not 0 <= self.at_s < math.inf:
+            raise UsageError(Message(Option("--at", f"{self.at_s:g}"), " is not a time; give seconds from 0"))
         size = self.panel_size
         if size is not None and not (isinstance(size, int) and PANEL_PX_MIN <= size <= PANEL_PX_MAX):
             raise UsageError(
@@ -62,16 +63,6 @@ class InspectionRequest:
     def suffix(self) -> str:
         """The extension of the target, in lower case."""
         return self.target.suffix.lower()
-
-    @property
-    def at_s(self) -> float | None:
-        """The time of the image in seconds, if one is given."""
-        if self.at is None:
-            return None
-        time_s = parse_clock(str(self.at))
-        if not isinstance(time_s, int | float) or not 0 <= time_s < math.inf:
-            raise UsageError(Message(Option("--at"), f": {brief(self.at)} is not a time; give seconds or MM:SS"))
-        return float(time_s)
 
     def panels(self, has_fill: bool, is_sphere: bool = False) -> list[str]:
         """Return the names of the panels in order. By default, `fill` is among them only with `has_fill`."""
@@ -150,6 +141,7 @@ class InspectionRequest:
         if self.at_s is not None and not start_s <= self.at_s <= end_s:
             raise UsageError(
                 Message(
-                    Option("--at", self.at), f" is outside the inspected part: choose {start_s:.2f} to {end_s:.2f} s"
+                    Option("--at", f"{self.at_s:g}"),
+                    f" is outside the inspected part: choose {start_s:.2f} to {end_s:.2f} s",
                 )
             )

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Unpack
 
@@ -20,6 +21,7 @@ from stabilize.motion.display import displayed
 from stabilize.notes.inspection import other_flow_files
 from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
+from stabilize.pipeline.clocks import open_clock, options_for
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import RunRequest
@@ -29,8 +31,9 @@ from stabilize.reporting.solution import Solution
 from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
-from stabilize.settings.options.calls import takes_options, with_options
+from stabilize.settings.options.calls import takes_options
 from stabilize.settings.options.keywords import Options
+from stabilize.settings.options.times import seconds_of
 from stabilize.storage.input_files import run_inputs
 from stabilize.storage.motion_file import check_origin, load_motion
 from stabilize.storage.path_file import load_path
@@ -85,7 +88,7 @@ def inspect_run(
         gyro: Path of a gyroscope log. None searches for one, as `stabilize_video` does.
         show: The panels in order, from "tracks", "flow", "mesh", "crop", "output", "fill" and "slits". None shows all
             that apply. 360-degree video has no "mesh", "crop" or "fill".
-        at: Time of a .png image in the input, in seconds or as "MM:SS"; None for the middle.
+        at: Time of a .png image in the input, in seconds or as on the command line, such as "60f"; None for the middle.
         panel_size: Long side of each panel in pixels; None chooses it from the video.
         save_flow: A folder in which to write the flow of each frame pair as a .flo file.
         motion: A file from `stabilize analyze`, to show instead of a new analysis.
@@ -108,8 +111,9 @@ def inspect_run(
         stabilize.inspect_run("walk.mp4", "walk_tracks.png", show=["tracks", "crop"], at=0.2)
         ```
     """
-    config = with_options(config, **options)
-    request = InspectionRequest(Path(target), show, at, panel_size, None if save_flow is None else Path(save_flow))
+    config = options_for(source, config, options)
+    at_s = None if at is None else seconds_of("--at", str(at), partial(open_clock, source))
+    request = InspectionRequest(Path(target), show, at_s, panel_size, None if save_flow is None else Path(save_flow))
     if path is not None and gyro is not None:
         raise UsageError(Message(Option("--gyro"), " has no effect on a saved path: remove one of them"))
     info = inspect_video(source, config)

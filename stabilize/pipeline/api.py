@@ -17,6 +17,7 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.note import merge_notes
 from stabilize.path.measure import SolvedPath
 from stabilize.pipeline.analysis import measure
+from stabilize.pipeline.clocks import open_clock, options_for
 from stabilize.pipeline.context import Analysis, Rendering, Run
 from stabilize.pipeline.focus import with_focus
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
@@ -36,7 +37,7 @@ from stabilize.reporting.report import Report
 from stabilize.reporting.solution import Solution
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
-from stabilize.settings.options.calls import takes_options, with_options
+from stabilize.settings.options.calls import apply_options, takes_options, with_options
 from stabilize.settings.options.keywords import AnalyseOptions, GyroOptions, Options, RenderOptions, SolveOptions
 from stabilize.video.decode.interlace_detection import with_interlacing, with_saved_rate
 from stabilize.video.probe import MediaInfo
@@ -97,7 +98,7 @@ def stabilize_video(
         print(report.shake_after.shift_percent, report.cropping_ratio, report.warnings)
         ```
     """
-    plan = plan_run(source, with_options(config, **options), RunRequest(target, gyro=gyro, mask=mask))
+    plan = plan_run(source, options_for(source, config, options), RunRequest(target, gyro=gyro, mask=mask))
     return write_run(Run(plan, progress, analysis=analysis, rendering=rendering))
 
 
@@ -180,7 +181,7 @@ def analyse(
         print(len(motion.timeline), "frames in", len(motion.shots), "shots")
         ```
     """
-    config = with_options(config, **options)
+    config = options_for(source, config, options)
     parameters = parameters_or_default(parameters)
     info = select_video(source, config)
     motion, _ = measure(info, config, progress, parameters=parameters.motion)
@@ -235,7 +236,7 @@ def solve(
         raise TypeError("stabilize.gyro_rotation returns (rotation, notes); pass only the rotation as gyro")
     if isinstance(motion, str | Path):
         raise TypeError("motion must be the result of stabilize.analyse, not the path of a file")
-    config = with_options(config, **options)
+    config = apply_options(config, options, lambda _: open_clock(video, motion.timeline))
     parameters = parameters_or_default(parameters)
     if video is not None:
         video = with_saved_rate(with_interlacing(video, config.decode), config.decode, motion.timeline)
@@ -334,7 +335,7 @@ def render(
         warnings = stabilize.render("walk.mp4", path, "rendered.mp4")
         ```
     """
-    config = with_options(config, **options)
+    config = options_for(source, config, options)
     if not check_source:
         source = with_saved_rate(inspect_video(source, config), config.decode, path.timeline)
         path = for_other_video(path, source, config.render)

@@ -24,6 +24,7 @@ from stabilize.files.leftovers import temporary_folder
 from stabilize.files.reading import PathLike
 from stabilize.fusion.sync.find import with_tables
 from stabilize.gyro.log import GyroLog
+from stabilize.pipeline.clocks import even_clock
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.plan import plan_run
 from stabilize.pipeline.request import RunRequest
@@ -32,6 +33,7 @@ from stabilize.pipeline.source import with_frame_count_kept
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import with_options
+from stabilize.video.frame_clock import FrameClock, clock_of_times
 from stabilize.video.image_sequence import exact_rate
 from stabilize.video.probe import MediaInfo, probe
 from stabilize.video.rgb_planes import COLOUR, PIX_FMT, rgb_to_planes
@@ -81,6 +83,16 @@ def open_run(source: ArrayInput, config: Config, progress: StageProgress | None 
 
             read_logs = partial(with_tables, [Candidate(log)], config.gyro)
         yield Run(plan, progress, read_logs=read_logs)
+
+
+def array_clock(source: ArrayInput) -> FrameClock:
+    """Return the clock of frames in memory. Raises UsageError."""
+    with array_errors():
+        clock = even_clock(len(source.arrays.frames), check_fps(source.fps))
+    if source.time_s is None:
+        return clock
+    time_s = np.array(_frame_pts(source.time_s, len(source.arrays.frames))) * float(MICROSECOND)
+    return clock_of_times(time_s, clock.rate if len(time_s) < 2 else exact_rate((len(time_s) - 1) / time_s[-1]))
 
 
 def is_in_memory(value: object) -> bool:

@@ -120,7 +120,7 @@ class MotionConfig(Settings):
             "X,Y[,W,H][@TIME]",
             "detected automatically",
             details="Give a point on it or a box around it, in pixels of the displayed frame, and the time at which it "
-            "is there, in seconds or as MM:SS.",
+            "is there, written as for --start.",
         ),
     ] = None
     scene: Annotated[

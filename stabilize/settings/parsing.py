@@ -1,5 +1,6 @@
 """Parse the text of an option into the value of its setting: numbers, times, rates, axes and keyframes."""
 
+import re
 import typing
 from collections.abc import Callable
 from typing import Any
@@ -24,16 +25,16 @@ def _parse_value(text: str) -> Any:
 
 
 def _parse_axes(text: str) -> Any:
-    """x=1,y=1,roll=0.5, or one number for all axes."""
-    parts = [part.partition("=") for part in text.split(",")]
-    if len(parts) == 1 and not parts[0][1]:
-        return parse_value(text)
-    return {axis.strip(): parse_value(value) for axis, _, value in parts}
+    """x=1,y=0:0,2:1,roll=0.5, or one value for all axes. A value is a number or keyframes."""
+    if "=" not in text:
+        return _parse_value(text)
+    parts = [part.partition("=") for part in re.split(r",(?=[^,]*=)", text)]
+    return {axis.strip(): _parse_value(value) for axis, _, value in parts}
 
 
 def parse_clock(text: str) -> Any:
     """Seconds of 83.5, 1:23.5 or 0:01:23.5; any other text as it is, to be refused."""
-    parts = text.split(":")
+    parts = text.split(":", 2)
     try:
         return float(sum(float(part) * 60**power for power, part in enumerate(reversed(parts))))
     except ValueError:
@@ -53,8 +54,5 @@ _PARSERS: dict[str, Callable[[str], Any]] = {
     "decode.fps": _parse_rate,
     "render.fps": _parse_rate,
     "path.strength": _parse_axes,
-    "path.lock_at_s": parse_clock,
-    "part.start_s": parse_clock,
-    "part.end_s": parse_clock,
 }
 """Of settings that are written in a way of their own."""

@@ -210,6 +210,7 @@ class PathConfig(Settings):
             "Stabilisation strength from 0 to 1: one number, or one per axis such as x=0,roll=0.5.",
             "--strength",
             metavar="AXES",
+            details="Keyframes such as 0:0,2:0,2.5:1 stabilise only a part: at 0, the output is the input.",
         ),
     ] = field(default_factory=AxisStrength)
     lens_correction: Annotated[
@@ -235,12 +236,12 @@ class PathConfig(Settings):
     lock_at_s: Annotated[
         Annotated[float, Meta(ge=0, le=1e6)] | None,
         about(
-            "Like --tripod, but with the view of the frame at this time, in seconds or as MM:SS.",
+            "Like --tripod, but with the view of the frame at this time, written as for --start.",
             "--lock-at",
             "s",
             "TIME",
             "off",
-            details="Every frame of its shot is registered to that frame. The time counts from --start.",
+            details="Every frame of its shot is registered to that frame. Seconds and frames count from --start.",
         ),
     ] = None
 

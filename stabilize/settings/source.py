@@ -24,11 +24,18 @@ class PartConfig(Settings):
     start_s: Annotated[
         float,
         Meta(ge=0, le=1e6),
-        about("Start time, in seconds or as MM:SS.", "--start", "s", "TIME"),
+        about(
+            "Start time: seconds, MM:SS, a frame such as 60f, or a timecode.",
+            "--start",
+            "s",
+            "TIME",
+            details="Frames count from 0, and a timecode such as 01:00:02:00 from the clip's own. Settings files hold "
+            "seconds.",
+        ),
     ] = 0.0
     end_s: Annotated[
         Annotated[float, Meta(gt=0, le=1e6)] | None,
-        about("End time, in seconds or as MM:SS.", "--end", "s", "TIME", none="the end of the video"),
+        about("End time, as for --start; exclusive.", "--end", "s", "TIME", none="the end of the video"),
     ] = None
 
 

@@ -2,7 +2,7 @@
 
 import os
 import warnings
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from contextlib import closing
 from dataclasses import replace
 from itertools import chain
@@ -17,6 +17,7 @@ from stabilize.files.frame_arrays import SIDE_MIN_PX, is_tensor
 from stabilize.files.reading import PathLike
 from stabilize.notes import live as live_notes
 from stabilize.pipeline.array_input import ArrayInput, GyroInput, is_in_memory, open_run
+from stabilize.pipeline.clocks import even_clock, open_clock
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import plan_run
@@ -27,7 +28,7 @@ from stabilize.runtime.callers import level_of_caller
 from stabilize.runtime.parallel import prefetch
 from stabilize.settings import RenderConfig
 from stabilize.settings.config import Config
-from stabilize.settings.options.calls import takes_options, with_options
+from stabilize.settings.options.calls import apply_options, takes_options, with_options
 from stabilize.settings.options.keywords import ArrayOptions, LiveOptions
 from stabilize.streaming.ignored import (
     sequence_settings,
@@ -38,6 +39,7 @@ from stabilize.streaming.sequences import frame_arrays, frames_to_arrays
 from stabilize.streaming.stabilizer import LiveStabilizer
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame
+from stabilize.video.frame_clock import FrameClock
 from stabilize.video.probe import MediaInfo
 from stabilize.video.upright import Orientation
 
@@ -186,7 +188,7 @@ def stabilize_frames(
             print(time_s, image.shape)
         ```
     """
-    config = with_options(config, **options)
+    config = apply_options(config, options, lambda _: _clock_of(source, fps))
     if not isinstance(source, str | bytes | os.PathLike):
         has_look_ahead = options.get("look_ahead") is not None
         if not has_look_ahead and _runs_offline(source, config):
@@ -210,6 +212,12 @@ def stabilize_frames(
     path = solve_run(run).solution.path
     for time_s, frame in render_frames(run, path):
         yield StabilizedFrame(time_s, convert(frame))
+
+
+def _clock_of(source: PathLike | Iterable[Any], fps: float) -> FrameClock | None:
+    if isinstance(source, str | bytes | os.PathLike):
+        return open_clock(os.fsdecode(source))
+    return even_clock(len(source), float(nominal_rate(fps))) if isinstance(source, Sized) else None
 
 
 def _runs_offline(frames: Any, config: Config) -> bool:

@@ -15,7 +15,7 @@ from stabilize.files.reading import PathLike
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.input import narrow_value_range
 from stabilize.path.measure import SolvedPath
-from stabilize.pipeline.array_input import ArrayInput, GyroInput, array_errors, open_run
+from stabilize.pipeline.array_input import ArrayInput, GyroInput, array_clock, array_errors, open_run
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.route import solve_run
@@ -24,7 +24,7 @@ from stabilize.pipeline.writing import report_run
 from stabilize.reporting.report import Report
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
-from stabilize.settings.options.calls import takes_options, with_options
+from stabilize.settings.options.calls import apply_options, takes_options
 from stabilize.settings.options.keywords import ArrayOptions
 from stabilize.video.frame import Frame
 from stabilize.video.rgb_planes import COLOUR, planes_to_rgb
@@ -104,8 +104,10 @@ def stabilize_array[Frames: Collection[Any]](
         print(len(result.frames), result.report.verdict, result.report.warnings)
         ```
     """
-    config, arrays = with_options(config, **options), frame_arrays(frames, "frames", pixels)
-    with open_run(ArrayInput(arrays, fps, time_s, gyro, ois, ois_in_pixels), config, progress) as run:
+    arrays = frame_arrays(frames, "frames", pixels)
+    source = ArrayInput(arrays, fps, time_s, gyro, ois, ois_in_pixels)
+    config = apply_options(config, options, lambda _: array_clock(source))
+    with open_run(source, config, progress) as run:
         solved = solve_run(run)
         rendered: list[RenderResult] = []
         output_frames = render_frames(run, solved.solution.path, on_finished=rendered.append)

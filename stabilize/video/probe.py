@@ -238,6 +238,9 @@ class MediaInfo:
     """SMPTE timecode of the first frame of the file; "" if it has none."""
     timecode_rate: Fraction = Fraction(0)
     """The frame rate at which the file's timecodes count, before any deinterlacing or retiming."""
+    timecode_lead_s: Fraction = Fraction(0)
+    """The most by which a frame's time can exceed what its timecode says: the audio before the first frame, and the
+    rounding of a timestamp."""
     may_start_with_bars: bool = True
     """False if no side of the file's first frame is black, so that the search for bars need not decode it again."""
     scene_rotation: SceneRotation | None = None
@@ -294,6 +297,8 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
     duration, demuxer = 0 if has_placeholder_length(stream) else container.duration or 0, container.format.name
     video = _video_info(stream, sample, descriptions[stream.index])
     video = replace(video, marks=with_spherical_v1(video.marks, _spherical_v1_document(stream, demuxer, file)))
+    origin = _origin(container, Fraction(stream.time_base), sample.tagged.pts or 0)
+    lead_ticks = max(round(video.start_s / video.time_base) - origin, 0) + Fraction(1, 2)
     return MediaInfo(
         path=Path(os.path.abspath(path)),
         container=demuxer,
@@ -303,11 +308,12 @@ def describe(container: Any, stream: Any, path: PathLike, sample: Sample, size_b
         tracks=tuple(_track(s, descriptions[s.index].line, sample.starts_s, file) for s in container.streams),
         chapters=tuple(_chapter(c) for c in container.chapters()),
         metadata=camera_date_tags(container.metadata, file, demuxer, video.codec, sample.key_frame),
-        origin=_origin(container, Fraction(stream.time_base), sample.tagged.pts or 0),
+        origin=origin,
         camera_data=find_camera_data(file, container.metadata) if demuxer.startswith("mov") else NO_CAMERA_DATA,
         slow_motion_s=slow_motion_ranges(file),
         timecode=start_timecode(container, stream, file),
         timecode_rate=video.average_rate,
+        timecode_lead_s=lead_ticks * video.time_base,
         may_start_with_bars=may_show_bars(sample.decoded),
         may_have_two_views=may_show_two_views(sample.decoded),
     )

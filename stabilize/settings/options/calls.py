@@ -2,7 +2,7 @@
 
 import inspect
 import os
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import replace
 from difflib import get_close_matches
 from functools import wraps
@@ -13,6 +13,7 @@ from stabilize.settings.options.advice import keyword_advice
 from stabilize.settings.options.choices import Choices
 from stabilize.settings.options.choices import options as setting_options
 from stabilize.settings.options.keywords import Options
+from stabilize.settings.options.times import OpenClock
 from stabilize.settings.schema import brief
 
 # Names that users know from FFmpeg and other libraries, each with the keyword that is suggested in its place.
@@ -36,7 +37,8 @@ def with_options(config: Config | None = None, **options: Unpack[Options]) -> Co
         config: The settings to start from; None for the defaults. They are not modified.
         **options: Options with underscores for dashes. As on the command line, `preset` is applied first and `set`,
             which takes `KEY=VALUE` strings for the settings without an option, last. `tripod=False` and
-            `full_frame=False` are the same as leaving them out.
+            `full_frame=False` are the same as leaving them out. Give a frame number or a timecode to the function that
+            reads the video, because the settings hold seconds.
 
     Returns:
         The changed settings.
@@ -51,14 +53,19 @@ def with_options(config: Config | None = None, **options: Unpack[Options]) -> Co
         print(config.path.max_crop)
         ```
     """
-    _check_keywords("with_options", options, Options.__annotations__)
+    check_keywords("with_options", options, Options.__annotations__)
+    return apply_options(config, options, lambda _: None)
+
+
+def apply_options(config: Config | None, options: Mapping[str, Any], open_clock: OpenClock) -> Config:
+    """Return `with_options`, for a function whose input gives a meaning to frame numbers and timecodes."""
     config = _config_or_default(config)
     if not options:
         return config
     if options.get("overwrite") is False:  # `Choices`, like the command line, can only turn overwriting on
         config = replace(config, encode=replace(config.encode, overwrite=False))
     with keyword_advice():
-        return Choices.of(options).applied_to(config)
+        return replace(Choices.of(options), open_clock=open_clock).applied_to(config)
 
 
 def takes_options[**P, T](keywords: type) -> Callable[[Callable[P, T]], Callable[P, T]]:
@@ -76,7 +83,7 @@ def takes_options[**P, T](keywords: type) -> Callable[[Callable[P, T]], Callable
 
         @wraps(function)
         def call(*args: P.args, **kwargs: P.kwargs) -> T:
-            _check_keywords(function.__name__, kwargs, accepted)
+            check_keywords(function.__name__, kwargs, accepted)
             with keyword_advice():
                 result = function(*args, **kwargs)
             return cast(T, _iterate_with_keyword_advice(result)) if inspect.isgenerator(result) else result
@@ -103,7 +110,7 @@ def _config_or_default(config: object) -> Config:
     raise TypeError(f"config must be a stabilize.Config or None, not {brief(config)}; {advice}")
 
 
-def _check_keywords(function: str, given: Collection[str], accepted: Collection[str]) -> None:
+def check_keywords(function: str, given: Collection[str], accepted: Collection[str]) -> None:
     """Raise TypeError, worded like Python's own, for the first keyword that the named function does not accept."""
     for name in given:
         if name not in accepted:

@@ -7,9 +7,9 @@ type, and `extra` holds further properties, such as its option.
 
 import os
 import typing
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, field
-from functools import cache
+from functools import cache, partial
 from numbers import Integral, Real
 from pathlib import Path
 from typing import Any
@@ -19,8 +19,16 @@ from stabilize.notes.messages import Message, Option
 from stabilize.settings.config import Config, entries
 from stabilize.settings.config_file import load_config
 from stabilize.settings.entry import Entry
+from stabilize.settings.options.times import (
+    TIME_KEYWORDS,
+    Clock,
+    OpenClock,
+    is_frame_time,
+    seconds_from_start,
+    seconds_of,
+)
 from stabilize.settings.overrides import malformed_assignment_error, nested, updated, with_overwrite, with_settings
-from stabilize.settings.parsing import parse_clock, parse_option
+from stabilize.settings.parsing import parse_option
 from stabilize.settings.presets import with_preset
 from stabilize.settings.schema import SettingError, checked
 from stabilize.settings.strength import AxisStrength
@@ -80,6 +88,8 @@ class Choices:
     """`KEY=VALUE` for each setting whose default in this command differs from that of `Config`."""
     duration: str | float | None = None
     """Value of --duration."""
+    open_clock: OpenClock = lambda _: None
+    """For times that are frame numbers or timecodes."""
 
     @classmethod
     def of(cls, given: Mapping[str, Any], file: Path | None = None, defaults: tuple[str, ...] = ()) -> Choices:
@@ -145,9 +155,12 @@ class Choices:
         if self.tripod:
             config = with_preset(config, "tripod")
         for name, value in self.values.items():
-            config = _with_option(config, options()[name], value)
+            config = config if name in TIME_KEYWORDS else _with_option(config, options()[name], value)
+        clock = cache(partial(self.open_clock, config))  # the settings have the frame rate of an image sequence
+        for name in filter(self.values.__contains__, TIME_KEYWORDS):
+            config = _with_option(config, options()[name], _in_seconds(name, self.values[name], config, clock))
         config = with_settings(config, self.settings)
-        config = config if self.duration is None else _with_duration(config, self.duration)
+        config = config if self.duration is None else _with_duration(config, self.duration, clock)
         return with_overwrite(config) if self.overwrite else config
 
 
@@ -225,11 +238,22 @@ def _to_builtin_types(value: Any) -> Any:
     return value
 
 
-def _with_duration(config: Config, given: str | float) -> Config:
+def _in_seconds(keyword: str, given: Any, config: Config, clock: Callable[[], Clock | None]) -> Any:
+    """Return the value of one of `TIME_KEYWORDS` with its time in seconds. Raises UsageError."""
+    option, start_s = option_of(keyword), config.part.start_s
+    if keyword == "subject" and is_frame_time(given):
+        place, _, text = given.rpartition("@")
+        return f"{place}@{seconds_from_start(option, text, clock, start_s):.6f}"
+    if keyword == "lock_at" and is_frame_time(given):
+        return seconds_from_start(option, given, clock, start_s)
+    return seconds_of(option, given, clock) if isinstance(given, str) and keyword != "subject" else given
+
+
+def _with_duration(config: Config, given: str | float, clock: Callable[[], Clock | None]) -> Config:
     """Return a copy of a config whose time range (`part`) ends the given duration after its start."""
-    end, text = options()["end"], given if isinstance(given, str) else None
-    value = _to_builtin_types(given) if text is None else parse_clock(text)
-    return _with_option(config, end, config.part.start_s + checked(value, end.hint, "--duration", typed=text))
+    end, start_s, text = options()["end"], config.part.start_s, given if isinstance(given, str) else None
+    length_s = _to_builtin_types(given) if text is None else seconds_of("--duration", text, clock, start_s)
+    return _with_option(config, end, start_s + checked(length_s, end.hint, "--duration", typed=text))
 
 
 def _is_auto_smoothness(entry: Entry, text: str) -> bool:

@@ -36,7 +36,7 @@ def part_of(info: MediaInfo, config: PartConfig) -> MediaInfo:
                 Option("--end", f"{end_s:g}"), " s must be later than ", Option("--start", f"{config.start_s:g}"), " s"
             )
         )
-    if info.duration_s and config.start_s >= info.duration_s:
+    if info.duration_s and config.start_s >= info.duration_s - 1 / av.time_base:  # the duration is rounded
         raise UsageError(
             Message(Option("--start", f"{config.start_s:g}"), f" s: {info.path.name} ends at {info.duration_s:.2f} s")
         )

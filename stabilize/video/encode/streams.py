@@ -62,7 +62,8 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
 def output_tags(metadata: dict[str, str], info: MediaInfo) -> dict[str, str]:
     """Return the tags of a track or container for the output, with dates and timecode at the start of its range."""
     metadata = shown_tags(metadata) if info.is_for_showing else metadata
-    return shift_time_tags(clean_metadata(metadata), info.skipped_s, info.video.average_rate, info.timecode_rate)
+    rates = info.video.average_rate, info.timecode_rate
+    return shift_time_tags(clean_metadata(metadata), info.skipped_s, *rates, info.timecode_lead_s)
 
 
 def source_tags(info: MediaInfo) -> dict[str, str]:

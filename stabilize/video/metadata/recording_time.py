@@ -49,11 +49,16 @@ def start_timecode(container: Any, video: Any, path: Path | None = None) -> str:
 
 
 def shift_time_tags(
-    tags: Mapping[str, str], late_s: Fraction, rate: Fraction, tagged_rate: Fraction | None = None
+    tags: Mapping[str, str],
+    late_s: Fraction,
+    rate: Fraction,
+    tagged_rate: Fraction | None = None,
+    lead_s: Fraction = Fraction(0),
 ) -> dict[str, str]:
     """Return tags with their dates and timecode advanced by `late_s` seconds.
 
     The new timecode counts at `rate`, and the old one at `tagged_rate` if that differs. Both are in frames/s.
+    The first `lead_s` of that time do not count for the timecode.
     """
     moved = dict(tags)
     for key, text in tags.items():
@@ -61,8 +66,8 @@ def shift_time_tags(
             moved[key] = shift_date(text, late_s)
         elif key.lower() == "timecode":
             moved[key] = _convert_timecode(text, round(tagged_rate or rate), round(rate))
-            if late_s:
-                moved[key] = shift_timecode(moved[key], math.ceil(late_s * rate - _TICK), round(rate))
+            if late_s > lead_s:
+                moved[key] = shift_timecode(moved[key], math.ceil((late_s - lead_s) * rate - _TICK), round(rate))
     return moved
 
 
