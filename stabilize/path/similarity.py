@@ -6,7 +6,7 @@ from typing import get_args
 
 import numpy as np
 
-from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, Float32, FrameGeometry, Timeline, WarpField
+from stabilize.core import SHIFT_UNITS_MAX, CameraPath, Float, Float16, Float32, FrameGeometry, Timeline, WarpField
 from stabilize.core.capture_time import CaptureTimeParameters
 from stabilize.core.checks import check_array
 from stabilize.geometry.crop import (
@@ -19,9 +19,17 @@ from stabilize.geometry.crop import (
     output_span,
     place,
 )
-from stabilize.geometry.grid import sample
+from stabilize.geometry.grid import node_points, sample
 from stabilize.geometry.lens_correction import LensCorrection
-from stabilize.geometry.similarity import Complex, compose, inverse, poses_from_frame, to_complex, to_real
+from stabilize.geometry.similarity import (
+    Complex,
+    compose,
+    inverse,
+    nearest_similarity,
+    poses_from_frame,
+    to_complex,
+    to_real,
+)
 from stabilize.geometry.smoothing import running_sum
 from stabilize.geometry.warp import finite_points, nodes_for, output_nodes, warp_field
 from stabilize.path.coverage import Coverage
@@ -47,6 +55,20 @@ def poses_along(step: Float) -> Complex:
     turn = running_sum(np.angle(steps[:, 0]))
     shift = steps[:, 1] * np.exp(1j * turn[:-1])
     return np.stack([np.exp(1j * turn), running_sum(shift)], axis=1)
+
+
+def with_wobble(camera: CameraPath, wobble: Float16) -> CameraPath:
+    """Return the same motion with another wobble. The steps change too, since they connect rectified frames."""
+    extent, step = camera.geometry.half_extent, camera.step.copy()
+    nodes = node_points(camera.wobble.shape[1:3], extent)
+
+    def change(frames: slice, points: Float) -> Float:
+        return sample(wobble[frames], points, extent) - sample(camera.wobble[frames], points, extent)
+
+    for pairs in spool.chunks(len(step), wobble, camera.wobble, size=CHUNK_FRAMES):
+        end = place(nodes + change(pairs, nodes), step[pairs])
+        step[pairs] = to_real(nearest_similarity(end - change(slice(pairs.start + 1, pairs.stop + 1), end), nodes)[0])
+    return replace(camera, step=step, wobble=wobble)
 
 
 @dataclass(frozen=True, slots=True)

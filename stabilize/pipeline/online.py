@@ -15,6 +15,7 @@ from stabilize.fusion.online.stream import FusionStream, StreamSettings
 from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.motion.observation import NOTHING as NOTHING_FOLLOWED
 from stabilize.motion.observation import FrameMotion, SubjectObservation
+from stabilize.path.fading import faded_warps, warp_weights, without_pauses
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.solver import OnlineSolver, SteadyFrame
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS, Parameters
@@ -102,9 +103,10 @@ class OnlinePath:
         rotation: RotationOf | None = None,
         first_pts: int | None = None,
     ) -> None:
-        self._solver = OnlineSolver(geometry, config.path)
+        self._solver = OnlineSolver(geometry, without_pauses(config.path))
         self._feed = OutlookFeed(stream_settings(geometry, time_base, config), config.path.look_ahead, rotation)
         self._tick_s, self._first_pts = float(time_base), first_pts
+        self._path_config, self._extent = config.path, geometry.half_extent
         self._pts: deque[int] = deque()  # of the added frames that have not been due
 
     def announce(self, pts: int) -> None:
@@ -121,7 +123,13 @@ class OnlinePath:
         """Return the warp of the next frame. `held` is that of `OutlookFeed.next`."""
         pts = self._pts.popleft()
         self._first_pts = pts if self._first_pts is None else self._first_pts
-        return self._solver.decide(self._feed.next(held), (pts - self._first_pts) * self._tick_s)
+        time_s = (pts - self._first_pts) * self._tick_s
+        steady = self._solver.decide(self._feed.next(held), time_s)
+        weight = warp_weights(self._path_config, np.array([time_s]))
+        if weight[0] == 1:
+            return steady
+        pose, wobble = faded_warps(steady.pose[None], steady.wobble[None], weight, self._extent)
+        return replace(steady, pose=pose[0], wobble=wobble[0])
 
 
 def motion_outlooks(

@@ -23,7 +23,7 @@ from stabilize.geometry.wobble import limit_strain, limit_wobble
 from stabilize.path.crop_solver.shrink import shrink_until_inside
 from stabilize.path.crop_solver.target import solve_towards
 from stabilize.path.parameters import DEFAULT_PARAMETERS, PathParameters
-from stabilize.path.similarity import SimilarityPath
+from stabilize.path.similarity import SimilarityPath, with_wobble
 from stabilize.path.whole_frame import active_area_field
 from stabilize.runtime import spool
 from stabilize.runtime.progress import SolverProgress
@@ -65,7 +65,7 @@ def solve_meshes(
         field = wobble[part].astype(np.float32).view(np.complex64)[..., 0]
         wobble[part] = limit_strain(field, extent, parameters.network_strain)[..., None].view(np.float32)
     path = solve_towards(
-        _with_wobble(camera, wobble), lambda shot: to_real(target[shot]), config, parameters=parameters
+        with_wobble(camera, wobble), lambda shot: to_real(target[shot]), config, parameters=parameters
     )
     return _inside_frame(path, config.zoom == "static") if path.border == "crop" else path
 
@@ -124,20 +124,6 @@ def _move_scale_jitter(target: Complex, wobble: Float16, extent: tuple[float, fl
     for part in spool.chunks(len(wobble), wobble, size=CHUNK_FRAMES):
         from_centre = nodes - to_real(target[part])[:, None, None, 2:]
         wobble[part] += ((jitter[part, None, None, None] - 1) * from_centre).astype(np.float16)
-
-
-def _with_wobble(camera: CameraPath, wobble: Float16) -> CameraPath:
-    """Return the same motion with another wobble. The steps change too, since they connect rectified frames."""
-    extent, step = camera.geometry.half_extent, camera.step.copy()
-    nodes = node_points(camera.wobble.shape[1:3], extent)
-
-    def change(frames: slice, points: Float) -> Float:
-        return sample(wobble[frames], points, extent) - sample(camera.wobble[frames], points, extent)
-
-    for pairs in spool.chunks(len(step), wobble, camera.wobble, size=CHUNK_FRAMES):
-        end = place(nodes + change(pairs, nodes), step[pairs])
-        step[pairs] = to_real(nearest_similarity(end - change(slice(pairs.start + 1, pairs.stop + 1), end), nodes)[0])
-    return replace(camera, step=step, wobble=wobble)
 
 
 def _inside_frame(path: SimilarityPath, uniform: bool) -> SimilarityPath:

@@ -100,6 +100,18 @@ class RotationPath:
         """Return the path with the same orientation in every frame, at a zoom of 1."""
         return replace(self, zoom=np.ones_like(self.zoom))
 
+    def faded(self, weight: Float) -> RotationPath:
+        """Return the path with each frame's correction weighted (n,). At 0, only the lens correction remains."""
+        camera, real = self.camera, Rotation.from_rotvec(self.camera.orientation)
+        correction = (real.inv() * Rotation.from_rotvec(self.virtual)).as_rotvec()
+        virtual = (real * Rotation.from_rotvec(weight[:, None] * correction)).as_rotvec()
+        per_line = weight[:, None, None]
+        wobble = None if camera.wobble is None else camera.wobble * per_line[..., None].astype(np.float16)
+        camera = replace(
+            camera, line_turn=per_line * camera.line_turn, line_shift=per_line * camera.line_shift, wobble=wobble
+        )
+        return replace(self, camera=camera, virtual=virtual, zoom=1 / (1 - weight * self.crop))
+
     def poses(self) -> tuple[Complex, Complex]:
         """Return the accumulated roll and shift (n, 2) of the input and of the output, in units."""
         before, after = (centre_steps(one, self.camera.lens.focal) for one in (self.camera.orientation, self.virtual))

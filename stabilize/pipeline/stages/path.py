@@ -15,6 +15,7 @@ from stabilize.core.sphere_camera import SphereCamera
 from stabilize.fusion.camera_path import vertex_flow
 from stabilize.geometry.turn import fast_shift, with_turns
 from stabilize.path.crop_solver.parameters import MismatchParameters
+from stabilize.path.fading import faded, warp_weights, without_pauses
 from stabilize.path.measure import SolvedPath
 from stabilize.path.mismatch import edge_mismatch
 from stabilize.path.similarity import SimilarityPath
@@ -45,7 +46,7 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
         camera,
         fused.rotation,
         fused.correction,
-        config.path,
+        without_pauses(config.path),
         progress,
         error=camera.error,
         jitter=np.sqrt(2) * motion.residual.astype(np.float64),  # an acceleration has the errors of two pairs
@@ -58,6 +59,8 @@ def smooth_path(fused: FusedMotion | SphereCamera, inputs: SolveInputs) -> Solve
         strip_mismatch=strip_mismatch if may_borrow else None,
     )
     path = run_solver(task)
+    input_time_s = (path.timeline.pts - motion.timeline.pts[0]) * float(motion.timeline.time_base)
+    path = faded(path, warp_weights(config.path, input_time_s))
     was_measured = strip_mismatch.cache_info().currsize > 0
     if was_measured and isinstance(path, SimilarityPath):  # The trials of other settings borrow by it too.
         return replace(path, camera=replace(path.camera, mismatch=strip_mismatch()))
