@@ -27,7 +27,8 @@ OPTION_GROUPS = {
     "--max-fill --max-invented --no-stretch --frame --deblur --flow",
     "Trimming, framing and speed": "--start --end --duration --aspect --center --output-size --scale --no-upscale "
     "--view --remove-bars --uncropped --speed --slow --hyperlapse --output-fps --vfr --pitch",
-    "Encoding": "--format --codec --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio --interpolation",
+    "Encoding": "--format --codec --codec-profile --crf --bitrate --encoder --encoder-preset --pix-fmt --no-audio "
+    "--interpolation",
     "Filters and colour": "--lut --vf --output-color --color-primaries --color-trc --colorspace --color-range "
     "--master-display --max-cll",
     "Checking the result": "--preview --compare --mask",
@@ -66,6 +67,7 @@ COMMANDS = {
             "stabilize batch card/ -o steady",
             "stabilize batch *.mp4 -o steady --preset walk",
             "stabilize batch clips.csv -o steady",
+            "stabilize batch cut.otio -o steady --handles 1",
         ),
         f"{_PATH} --ignore --aspect --output-size {_ENCODING} --join",
     ),

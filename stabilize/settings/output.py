@@ -16,6 +16,7 @@ from stabilize.settings.values import (
     BackendName,
     Between,
     Codec,
+    CodecProfile,
     Device,
     EncoderName,
     FfmpegName,
@@ -306,10 +307,18 @@ class EncodeConfig(Settings):
     codec: Annotated[
         Codec | None,
         about(
-            "h264, hevc, av1, vp9, prores or ffv1.",
+            "h264, hevc, av1, vp9, prores, dnxhr or ffv1.",
             "--codec",
             none="the input's codec, if possible",
             aliases=CODEC_ALIASES,
+        ),
+    ] = None
+    profile: Annotated[
+        CodecProfile | None,
+        about(
+            "ProRes: proxy, lt, standard, hq, 4444 or 4444xq. DNxHR: lb, sq, hq, hqx or 444.",
+            "--codec-profile",
+            none="that of an input in either codec, or else the one that holds its pixel format",
         ),
     ] = None
     crf: Annotated[

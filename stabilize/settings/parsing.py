@@ -52,6 +52,7 @@ def _parse_rate(text: str) -> Any:
 
 _PARSERS: dict[str, Callable[[str], Any]] = {
     "decode.fps": _parse_rate,
+    "encode.profile": str,  # 4444 is a name
     "render.fps": _parse_rate,
     "path.strength": _parse_axes,
 }

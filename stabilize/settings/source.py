@@ -25,12 +25,12 @@ class PartConfig(Settings):
         float,
         Meta(ge=0, le=1e6),
         about(
-            "Start time: seconds, MM:SS, a frame such as 60f, or a timecode.",
+            "Start: seconds, MM:SS, 60f or timecode.",
             "--start",
             "s",
             "TIME",
-            details="Frames count from 0, and a timecode such as 01:00:02:00 from the clip's own. Settings files hold "
-            "seconds.",
+            details="60f is a frame, counted from 0. A timecode such as 01:00:02:00 counts from the clip's own. "
+            "Settings files hold seconds.",
         ),
     ] = 0.0
     end_s: Annotated[

@@ -130,7 +130,8 @@ Interpolation: TypeAlias = Literal["bilinear", "bicubic", "lanczos"]
 BackendName: TypeAlias = Literal["cpu", "torch", "cuda"]
 Device: TypeAlias = Literal["auto", "cpu", "cuda", "mps"]
 DEVICES = {"auto": "CUDA if available, else the CPU", "cpu": "the CPU", "cuda": "an NVIDIA GPU", "mps": "Apple Metal"}
-Codec: TypeAlias = Literal["h264", "hevc", "av1", "vp9", "prores", "ffv1"]
+Codec: TypeAlias = Literal["h264", "hevc", "av1", "vp9", "prores", "dnxhr", "ffv1"]
+CodecProfile: TypeAlias = Literal["proxy", "lt", "standard", "hq", "4444", "4444xq", "lb", "sq", "hqx", "444"]
 CODEC_ALIASES = {
     alias: codec
     for codec, aliases in {
@@ -139,6 +140,7 @@ CODEC_ALIASES = {
         "av1": "libsvtav1 svt-av1",
         "vp9": "libvpx-vp9",
         "prores": "prores_ks",
+        "dnxhr": "dnxhd",
     }.items()
     for alias in aliases.split()
 }

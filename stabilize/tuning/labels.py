@@ -72,6 +72,7 @@ SECTIONS: dict[str, dict[str, str]] = {
     },
     "Encoding": {
         "encode.codec": "Video codec",
+        "encode.profile": "ProRes or DNxHR profile",
         "encode.crf": "Quality (CRF)",
         "encode.bitrate": "Bit rate",
         "encode.preset": "Encoder preset",

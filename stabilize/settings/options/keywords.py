@@ -167,6 +167,7 @@ class _Encode(TypedDict, total=False):
     """How the output file is encoded."""
 
     codec: values.Codec | str | None
+    codec_profile: values.CodecProfile | None
     crf: Number | None
     encoder_preset: str | None
     pix_fmt: str | None

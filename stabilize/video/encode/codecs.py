@@ -31,10 +31,15 @@ _THREADS_MAX = 16  # bounds the memory of an encoder
 _VISIBLE_LOSS = PixFmtLoss.DEPTH | PixFmtLoss.RESOLUTION | PixFmtLoss.CHROMA
 _X26X_TAGS = frozenset({"colour", "matrix", "range", "aspect", "hdr"})
 _ALL_SITINGS = frozenset({"left", "center", "topleft", "top", "bottomleft", "bottom"})
-# The decoder's name of a profile -> the encoder's, for 4:2:2 and for 4:4:4.
-_PRORES_422_PROFILES = {name: name for name in ("proxy", "lt", "standard", "hq")}
-_PRORES_422_PROFILES |= {"dnxhr lb": "lt", "dnxhr sq": "standard"}  # by bit rate; higher ones get the default, HQ
-_PRORES_444_PROFILES = {"4444": "4444", "xq": "4444xq"}
+type Profiles = dict[str, tuple[str, ...]]
+# Profile -> its pixel formats. Where several hold a format, the first is the default.
+_PRORES_PROFILES: Profiles = dict.fromkeys(("hq", "proxy", "lt", "standard"), ("yuv422p10le",))
+_PRORES_PROFILES |= dict.fromkeys(("4444", "4444xq"), ("yuv444p10le", "yuva444p10le"))
+_DNXHR_PROFILES: Profiles = dict.fromkeys(("hq", "lb", "sq"), ("yuv422p",))
+_DNXHR_PROFILES |= {"hqx": ("yuv422p10le",), "444": ("yuv444p10le",)}
+# The decoder's name of an input's profile -> those with the nearest bit rate, where the names differ.
+_KEPT_PROFILES: Profiles = {"xq": ("4444xq",), "dnxhr lb": ("lb", "lt"), "dnxhr sq": ("sq", "standard")}
+_KEPT_PROFILES |= {"proxy": ("proxy", "lb"), "lt": ("lt", "lb"), "standard": ("standard", "sq")}
 # Their 4:2:2 or 4:1:1 is not the user's choice, and few players decode anything but 4:2:0 in hardware.
 _CONSUMER_CODECS = ("mjpeg", "dvvideo")
 
@@ -77,6 +82,12 @@ class Encoder:
     """Largest target bit rate in bit/s. Encoders without a CRF have no rate control."""
     is_hardware: bool = False
     """Whether it runs on a GPU or a media engine (`hardware.py`)."""
+    profiles: tuple[tuple[str, tuple[str, ...]], ...] = ()
+    """The profiles that a user can choose, each with its pixel formats."""
+    profile_prefix: str = ""
+    """What precedes the name of a profile in FFmpeg's option."""
+    size_min: tuple[int, int] = (1, 1)
+    """Smallest (width, height) in px."""
 
     @property
     def name(self) -> str:
@@ -87,6 +98,8 @@ class Encoder:
         """Return the pixel formats that it encodes and that can be processed here."""
         alpha = self.alpha if container.separate_alpha or not self.separate_alpha else frozenset()
         offered = [f.name for f in Codec(self.library, "w").video_formats or [] if f.name in LAYOUTS]
+        if self.profiles:
+            offered = [name for name in offered if any(name in formats for _, formats in self.profiles)]
         return [name for name in offered if name in alpha or not LAYOUTS[name].has_alpha]
 
 
@@ -127,6 +140,15 @@ ENCODERS: dict[str, Encoder] = {
             tags=frozenset({"colour", "matrix"}),
             alpha=frozenset({"yuva444p10le"}),
             full_range=False,
+            profiles=tuple(_PRORES_PROFILES.items()),
+        ),
+        Encoder(
+            "dnxhr",
+            "dnxhd",
+            full_range=False,
+            profiles=tuple(_DNXHR_PROFILES.items()),
+            profile_prefix="dnxhr_",
+            size_min=(256, 120),
         ),
         Encoder(
             "ffv1",
@@ -173,6 +195,7 @@ def choose_encoding(
     `bit_rate` is the result of `target_bit_rate`. Raises `UsageError` for settings that do not fit.
     """
     encoder, codec_note = _pick_encoder(config, video, container)
+    encoder = _with_profile(encoder, config)
     pix_fmt, format_note = _pick_pix_fmt(encoder, config, video, container)
     coded_size, size_note = pick_size(encoder, LAYOUTS[pix_fmt], size)
     full_range, range_note = _pick_range(encoder, pix_fmt, video, container)
@@ -214,6 +237,21 @@ def _pick_encoder(config: EncodeConfig, video: VideoInfo, container: Container) 
     return encoder, output_notes.codec_changed(video.codec, encoder.codec, container.muxer)
 
 
+def _with_profile(encoder: Encoder, config: EncodeConfig) -> Encoder:
+    """Restrict an encoder to the profile that the settings name. Raises UsageError if it has no such profile."""
+    profiles = dict(encoder.profiles)
+    if config.profile is None:
+        return encoder
+    option = Option("--codec-profile", config.profile)
+    if not profiles:
+        raise UsageError(Message(option, " needs ", Option("--codec", "prores"), " or dnxhr"))
+    if config.profile not in profiles:
+        raise UsageError(Message(option, f" is not a profile of {encoder.codec}; choose one of {', '.join(profiles)}"))
+    if config.pix_fmt not in (None, *profiles[config.profile]):
+        raise UsageError(Message(option, " needs ", Option("--pix-fmt", profiles[config.profile][0]), ", or none"))
+    return replace(encoder, profiles=((config.profile, profiles[config.profile]),))
+
+
 def _nearest_pix_fmt(encoder: Encoder, native: str, container: Container) -> tuple[str, PixFmtLoss]:
     """Return the encoder's pixel format with the smallest loss, and that loss."""
     offered = encoder.pix_fmts(container)
@@ -238,7 +276,7 @@ def _pick_pix_fmt(
         best, loss = _nearest_pix_fmt(encoder, native, container)
         if not loss & _VISIBLE_LOSS:
             return best, None
-        if encoder.codec == video.codec == "prores":
+        if encoder.codec == video.codec == "prores" and config.profile is None:
             return best, output_notes.prores_at_10_bits(native, best)
         return best, output_notes.closest_pixel_format(native, best, encoder.codec)
     offered = encoder.pix_fmts(container)
@@ -267,6 +305,9 @@ def _pick_range(encoder: Encoder, pix_fmt: str, video: VideoInfo, container: Con
 
 def pick_size(encoder: Encoder, layout: PixelLayout, size: tuple[int, int]) -> tuple[tuple[int, int], Note | None]:
     """Return the encoded size: `size`, or without the last column or row where the encoder needs even sizes."""
+    if size[0] < encoder.size_min[0] or size[1] < encoder.size_min[1]:
+        width, height = encoder.size_min
+        raise UsageError(f"{encoder.codec} needs frames of at least {width}x{height}; choose another codec")
     if not encoder.even_sizes:
         return size, None
     across, down = layout.chroma_shifts
@@ -337,9 +378,9 @@ def _options(encoder: Encoder, config: EncodeConfig, video: VideoInfo, pix_fmt: 
         options[encoder.preset_option] = preset
     if video.colour.chroma_location != "unspecified":
         options["chroma_sample_location"] = video.colour.chroma_location
-    profiles = _PRORES_444_PROFILES if "444" in pix_fmt else _PRORES_422_PROFILES
-    if encoder.codec == "prores" and video.codec in INTERMEDIATE_CODECS and video.profile.lower() in profiles:
-        options["profile"] = profiles[video.profile.lower()]
+    if suited := [name for name, formats in encoder.profiles if pix_fmt in formats]:
+        kept = _KEPT_PROFILES.get(video.profile.lower(), ()) if video.codec in INTERMEDIATE_CODECS else ()
+        options["profile"] = encoder.profile_prefix + next((name for name in kept if name in suited), suited[0])
     return options | _library_options(encoder.library, video.hdr)
 
 

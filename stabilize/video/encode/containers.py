@@ -128,7 +128,7 @@ class Container:
 
 
 _MP4_VIDEO = frozenset({"h264", "hevc", "av1", "vp9"})
-_MOV_VIDEO = frozenset({"h264", "hevc", "prores"})
+_MOV_VIDEO = frozenset({"h264", "hevc", "prores", "dnxhr"})
 _MKV_VIDEO = _MP4_VIDEO | {"prores", "ffv1"}
 _WEBM_VIDEO = frozenset({"av1", "vp9"})
 _MP4 = Container(
