@@ -28,7 +28,10 @@ MotionInput = Annotated[
     Path | None,
     typer.Option("--motion", metavar="FILE.npz", help="Motion file from `analyze`, or a vid.stab .trf file."),
 ]
-PathInput = Annotated[Path | None, typer.Option("--path", metavar="FILE.npz", help="Path file from `solve`.")]
+PathInput = Annotated[
+    Path | None,
+    typer.Option("--path", metavar="FILE.npz", help="Path file from `solve`, or your own homographies or meshes."),
+]
 Video = Annotated[
     Path | None,
     typer.Option("--video", metavar="IN", help="The analysed video, to use a gyroscope log beside or inside it."),
@@ -54,7 +57,7 @@ NoCheckSource = Annotated[
     bool,
     typer.Option(
         "--no-check-source",
-        help="Apply --path to another video of the same frames, at any size: a matte, or the original of a proxy.",
+        help="Apply --path to a video of the same frames whose motion cannot be compared, such as a matte.",
     ),
 ]
 Filmed = Annotated[

@@ -72,8 +72,9 @@ def handover(
     from stabilize.cli.summary import announce_substitute, show_warnings
     from stabilize.handover.footage import Footage
     from stabilize.handover.formats import ExportRequest, check_export, export_files, whole_frame_targets
-    from stabilize.notes.note import notes_json
+    from stabilize.notes.note import as_notes, notes_json
     from stabilize.pipeline.source import select_video, with_frame_count_kept
+    from stabilize.pipeline.source_check import SOURCE_NOTE_KINDS
     from stabilize.storage.input_files import run_inputs
     from stabilize.terminal.progress import progress
 
@@ -89,8 +90,10 @@ def handover(
         announce_substitute(config.motion.flow)
     with progress(not (quiet or as_json)) as step:
         saved_motion = None if motion is None else saved.motion_of(motion, info, config, step)
-        saved_path = None if path is None else saved.solution_of(path, info.path).path
-        footage = Footage(info, config, gyro, saved_motion, saved_path, step)
+        solution = None if path is None else saved.solution_for(path, info, config)[0]
+        footage = Footage(info, config, gyro, saved_motion, None if solution is None else solution.path, step)
+        loaded_notes = as_notes(solution.evidence.notes if solution else ())
+        footage.notes += tuple(note for note in loaded_notes if note.kind in SOURCE_NOTE_KINDS)
         results = export_files(footage, request)
     if as_json:
         say_json({"source": str(source), "written": [asdict(result) for result in results]} | notes_json(footage.notes))

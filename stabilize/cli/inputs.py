@@ -69,15 +69,15 @@ def video_file(
 
 def clock_of(sources: Sequence[Path], motion_file: Path | None, config: Config) -> FrameClock | None:
     """Return the clock of a command's input: of its images, its first video or its saved motion; None for a pipe."""
-    from stabilize.cli.saved import is_trf
     from stabilize.pipeline.clocks import even_clock, open_clock
-    from stabilize.storage.motion_file import load_motion
+    from stabilize.storage.archive import is_of_kind
+    from stabilize.storage.motion_file import MOTION, load_motion
 
     if sources and str(sources[0]) == PIPE:
         return None
     if sources and (pictures := find_sequence(sources)) is not None:
         return even_clock(len(pictures.files), config.decode.fps)
-    analysed = None if motion_file is None or is_trf(motion_file) else load_motion(motion_file)[0].timeline
+    analysed = load_motion(motion_file)[0].timeline if motion_file and is_of_kind(motion_file, MOTION) else None
     return open_clock(sources[0] if sources else None, analysed)
 
 

@@ -7,12 +7,14 @@ from stabilize.cli.summary import show_warnings
 from stabilize.errors import UsageError
 from stabilize.handover.inverse import render_inverse
 from stabilize.notes.note import notes_json
+from stabilize.pipeline.own_warps import holds_warps
+from stabilize.pipeline.saved import load_solution
+from stabilize.pipeline.source_check import solution_for_video
 from stabilize.settings.config import Config
-from stabilize.storage.motion_file import check_origin, fingerprint
-from stabilize.storage.path_file import load_path
+from stabilize.storage.motion_file import fingerprint
 from stabilize.terminal.printing import say, say_json
 from stabilize.terminal.progress import progress
-from stabilize.video.decode.interlace_detection import with_interlacing, with_saved_rate
+from stabilize.video.decode.interlace_detection import with_interlacing
 from stabilize.video.probe import probe
 
 
@@ -20,13 +22,14 @@ def run_inverse(
     edited: Input, file: Path, video: Path | None, target: Path, config: Config, *, quiet: bool, as_json: bool
 ) -> None:
     """Undo the path saved in `file` on the edited video, and print the result. `video` is the original, if given."""
-    path, _, origin = load_path(file)
     info, original = probe(edited.file), None
-    if origin == fingerprint(info.path):
+    if video is None:
+        path = load_solution(file, info.path).path
+    else:
+        solution, original = solution_for_video(file, with_interlacing(probe(video), config.decode), config)
+        path = solution.path
+    if not holds_warps(file) and path.timeline.source == fingerprint(info.path):
         raise UsageError(f"{edited.name}: is the original; give --inverse the stabilised video, and this as --video")
-    if video is not None:
-        original = with_saved_rate(with_interlacing(probe(video), config.decode), config.decode, path.timeline)
-        check_origin(video, origin, file)
     with progress(not (quiet or as_json)) as step:
         frames, warnings = render_inverse(info, path, target, config, original=original, progress=step)
     warnings = (*edited.warnings, *warnings)

@@ -1,6 +1,5 @@
 """Saved motions and paths as inputs of a command: they must belong to its video."""
 
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -29,7 +28,6 @@ def plan_saved(  # noqa: PLR0917
     check_source: bool = True,
 ) -> tuple[RunPlan, Motion | None, Solution | None]:
     """Load a saved motion or path, and plan a run of the part of the video that it covers."""
-    from stabilize.pipeline.other_video import for_other_video, frame_count_notes
     from stabilize.pipeline.plan import plan_run
     from stabilize.pipeline.source import inspect_video, with_frame_count_kept, with_saved_part, with_saved_projection
     from stabilize.terminal.progress import progress
@@ -40,12 +38,11 @@ def plan_saved(  # noqa: PLR0917
     info = inspect_video(source, config)
     with progress(not silent) as step:
         motion = None if motion_file is None else motion_of(motion_file, info, config, step)
-    solution = None if path_file is None else solution_of(path_file, info.path if check_source else None)
-    if (loaded := motion if solution is None else solution.path) is not None:
-        info = with_saved_rate(info, config.decode, loaded.timeline)
-    if solution is not None and not check_source:
-        solution = replace(solution, path=for_other_video(solution.path, info, config.render))
-        solution = solution.after({}, frame_count_notes(solution.path, info, config))
+    solution = None
+    if path_file is not None:
+        solution, info = solution_for(path_file, info, config, check_source=check_source)
+    elif motion is not None:
+        info = with_saved_rate(info, config.decode, motion.timeline)
     path = None if solution is None else solution.path
     if (saved := path or motion) is not None:
         config = with_saved_part(with_saved_projection(config, saved.geometry), info, saved.timeline)
@@ -76,21 +73,19 @@ def motion_of(file: Path, video: MediaInfo, config: Config, progress: StageProgr
     return displayed(motion, video.video.rotation)
 
 
-def solution_of(file: Path, video: Path | None) -> Solution:
-    """Load a path. Raises MotionError if it belongs to another video than the given one."""
-    from stabilize.reporting.solution import Solution
+def solution_for(
+    file: Path, video: MediaInfo, config: Config, *, check_source: bool = True
+) -> tuple[Solution, MediaInfo]:
+    """Return `solution_for_video`, with errors that name the right option."""
+    from stabilize.pipeline.source_check import solution_for_video
     from stabilize.storage.archive import is_of_kind
-    from stabilize.storage.motion_file import MOTION, check_origin
-    from stabilize.storage.path_file import load_path
+    from stabilize.storage.motion_file import MOTION
 
     if is_trf(file):
         raise UsageError(f"{file}: a vid.stab .trf file holds motion, not a path: give it as --motion")
     if is_of_kind(file, MOTION):
         raise MotionError(f"{file}: is not a path file but a motion file: give it as --motion")
-    path, evidence, origin = load_path(file)
-    if video is not None:
-        check_origin(video, origin, file, ", or use `render --no-check-source` for a matte or another copy of it")
-    return Solution(path, evidence, {})
+    return solution_for_video(file, video, config, check_source=check_source)
 
 
 def check_solved(choices: Choices, gyro: Path | None) -> None:

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stabilize.core.checks import require, require_all
-from stabilize.core.source import SourceVideo
+from stabilize.core.source import Fingerprint
 from stabilize.notes.note import describe_ranges
 
 ROUNDING_TICKS = 1e-3  # rounding error that is tolerated when seconds are converted back to a timestamp
@@ -28,7 +28,7 @@ class Timeline:
     """(n,) strictly increasing, in units of `time_base`."""
     time_base: Fraction
     """Seconds per tick."""
-    source: SourceVideo | None = field(default=None, compare=False, repr=False)
+    source: Fingerprint | None = field(default=None, compare=False, repr=False)
     """Identifies the analysed video for `render`; None if it is unknown. Its content is internal."""
 
     def __post_init__(self) -> None:

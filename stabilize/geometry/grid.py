@@ -95,3 +95,10 @@ def sample_extrapolated(values: Float, points: Float, half_extent: tuple[float, 
     gradient = least_squares @ values.reshape(-1, *nodes.shape)
     remainder = values - (nodes @ gradient).reshape(values.shape)
     return np.asarray(points @ gradient + sample(remainder, points, half_extent))
+
+
+def turn_clockwise(points: Float, size: tuple[int, int], turns: int) -> Float:
+    """Return the positions of points after their image of (width, height) has been rotated by quarter turns."""
+    for _ in range(turns % 4):
+        points, size = np.stack([size[1] - 1 - points[..., 1], points[..., 0]], axis=-1), size[::-1]
+    return points

@@ -27,6 +27,7 @@ from stabilize.pipeline.plan import RunPlan, plan_run
 from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.sinks import check_components
 from stabilize.pipeline.source import Source, inspect_video, with_saved_part, with_saved_projection
+from stabilize.pipeline.source_check import solution_for_video
 from stabilize.reporting.solution import Solution
 from stabilize.runtime import spool
 from stabilize.runtime.progress import StageProgress
@@ -36,7 +37,6 @@ from stabilize.settings.options.keywords import Options
 from stabilize.settings.options.times import seconds_of
 from stabilize.storage.input_files import run_inputs
 from stabilize.storage.motion_file import check_origin, load_motion
-from stabilize.storage.path_file import load_path
 from stabilize.video.analysed_video import check_video
 from stabilize.video.decode.interlace_detection import with_saved_rate
 
@@ -124,9 +124,8 @@ def inspect_run(
         check_origin(info.path, origin, Path(motion))
         saved_motion = displayed(loaded, info.video.rotation)
     if path is not None:
-        saved_path, evidence, origin = load_path(path)
-        check_origin(info.path, origin, Path(path))
-        solution = Solution(saved_path, evidence, {})
+        solution, info = solution_for_video(path, info, config)
+        saved_path = solution.path
     if (saved := saved_path or saved_motion) is not None:
         info = with_saved_rate(info, config.decode, saved.timeline)
         config = with_saved_part(with_saved_projection(config, saved.geometry), info, saved.timeline)

@@ -18,6 +18,7 @@ type Unmeasurable = Literal[
     "unconfirmed",
     "doubtful",
     "imprecise",
+    "unassessed",
 ]
 """Why the shake of a clip is unknown."""
 
@@ -33,6 +34,7 @@ UNMEASURABLE: dict[Unmeasurable, str] = {
     "unconfirmed": "stabilised from a gyro log that the image could not confirm",
     "doubtful": "the tracked motion is too uncertain to predict the result",
     "imprecise": "stabilised from the gyro log (the image could not be tracked well enough to predict the result)",
+    "unassessed": "the path comes without a prediction of the shake",
 }
 USE_GYRO = Message("if you have a gyro log of the recording, pass it with ", Option("--gyro"))
 

@@ -83,9 +83,11 @@ def missing_kernels(reason: str, remedy: str) -> Note:
     return Note("missing_kernels", "note", f"this is slower without the compiled kernels ({reason})", remedy=remedy)
 
 
-def path_of_other_file(name: str) -> Note:
+def path_of_other_file(name: str, *, is_confirmed: bool) -> Note:
     """The fingerprint of the rendered file differs from that of the analysed one."""
-    text = f"the path was computed from another file, or from an earlier version of {name}"
+    if is_confirmed:
+        return Note("other_source", "note", f"the path was computed from another file, whose motion matches {name}")
+    text = f"the path was computed from another file, and {name} shakes too little to confirm that they correspond"
     return Note("other_source", "warning", text, remedy="unless both show the same footage, analyse this file")
 
 

@@ -70,14 +70,7 @@ class Shake:
 
 
 def cropping_ratio(path: SolvedPath) -> float:
-    """Return the fraction of the input's frame area that a path retains, averaged over all frames.
-
-    Args:
-        path: The result of `solve`.
-
-    Returns:
-        The ratio of the areas; 1 means no crop. Cropping 20 % of the width and height gives 0.64.
-    """
+    """Return the mean of the `area_fractions`."""
     return float(area_fractions(path).mean())
 
 
@@ -98,7 +91,7 @@ def area_fractions(path: SolvedPath) -> Float:
     the size of the window counts, because `filled` says how much of it is outside the frame.
     """
     if path.border != "crop" or path.geometry.is_sphere:
-        return np.asarray(path.width_share**2 * _window_fraction(path))
+        return np.asarray(np.minimum(path.width_share**2 * _window_fraction(path), 1))
     parts = spool.chunks(len(path.timeline), size=CHUNK_FRAMES)
     areas = np.concatenate([polygon_area(trace_to_source(path, part, OUTLINE)[1]) for part in parts])
     return np.asarray(np.minimum(areas / polygon_area(OUTLINE * path.geometry.half_extent), 1))
@@ -110,26 +103,7 @@ def _window_fraction(path: SolvedPath) -> float:
 
 
 def shake(path: SolvedPath, residual: Residual | None = None) -> tuple[Shake, Shake]:
-    """Return the shake of the input and the residual shake of the output, without rendering.
-
-    Each is measured in its own frames, relative to their long side, so the residual shake includes the magnification
-    by the crop. Moments in which the camera moves too fast for any crop are excluded.
-
-    Args:
-        path: The result of `solve`.
-        residual: Tracked motion before and after the warp, from `stabilize.path.residual.residual_motion`. With None,
-            the path's own poses are used. A `Report` uses it and leaves out untracked frames, so its values can differ.
-
-    Returns:
-        before: Shake of the input.
-        after: Residual shake of the output.
-
-    Example:
-        ```python
-        before, after = stabilize.shake(stabilize.solve(stabilize.analyse("walk.mp4")))
-        print(f"{before.shift_percent:.2f} % -> {after.shift_percent:.2f} % of the long side")
-        ```
-    """
+    """Return the shake of the input and the output, apart from whip pans; see `stabilize.shake`."""
     return shake_in_pairs([slice(part.start, part.stop - 1) for part in steadied_parts(path)], path, residual)
 
 

@@ -26,25 +26,7 @@ def active_area_field(path: StablePath, source: int, time_s: float) -> WarpField
 
 
 def whole_frame_field(path: StablePath, source: int, time_s: float) -> WarpField:
-    """Return `path.field(source, time_s)` in the coordinates of the whole frame, black bars included.
-
-    In a video with bars, `path.field` maps the active area of the output to the active area of the input. This field
-    spans the whole output and points into the whole input frame. Without bars the two are the same.
-
-    The warp continues smoothly into the output's bars, whereas `render` copies them from the input. An output with
-    another aspect ratio, or an expanded one, has no bars.
-
-    Args:
-        path: A path from `solve`.
-        source: Index of the input frame.
-        time_s: Output time in seconds since the first frame. It may lie between frames.
-
-    Returns:
-        The backward map from output pixels to pixels of the stored frame.
-
-    Raises:
-        ValueError: The frame and the time belong to different shots.
-    """
+    """Return `path.field` between whole frames, black bars included; see `stabilize.whole_frame_field`."""
     field, geometry = active_area_field(path, source, time_s), path.geometry
     if not geometry.bars:
         return field

@@ -7,6 +7,7 @@ The other functions are single steps, for programs that analyse once and solve o
 `gyro_rotation`, `solve` and `render`. A *note* is a warning or a remark for the user.
 """
 
+import os
 from pathlib import Path
 from typing import Unpack
 
@@ -21,15 +22,15 @@ from stabilize.pipeline.clocks import open_clock, options_for
 from stabilize.pipeline.context import Analysis, Rendering, Run
 from stabilize.pipeline.focus import with_focus
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
-from stabilize.pipeline.other_video import for_other_video, frame_count_notes
 from stabilize.pipeline.parameters import Parameters, parameters_or_default
-from stabilize.pipeline.plan import plan_run
+from stabilize.pipeline.plan import check_outputs, plan_run
 from stabilize.pipeline.request import RunRequest
 from stabilize.pipeline.route import fuse_and_smooth, solve_run
+from stabilize.pipeline.saved import as_motion, as_path
 from stabilize.pipeline.sinks import check_files_of
 from stabilize.pipeline.solve_plan import plan_solve
 from stabilize.pipeline.source import Source, inspect_video, select_video
-from stabilize.pipeline.source_check import check_source_video, limit_to_path, with_source_video
+from stabilize.pipeline.source_check import limit_to_path, path_for_video, with_source_video
 from stabilize.pipeline.stages.render import render_path
 from stabilize.pipeline.stages.sync import synchronise_motion
 from stabilize.pipeline.writing import write_run
@@ -193,7 +194,7 @@ analyze = analyse
 
 @takes_options(SolveOptions)
 def solve(
-    motion: Motion,
+    motion: Motion | PathLike,
     config: Config | None = None,
     progress: StageProgress | None = None,
     gyro: CameraRotation | None = None,
@@ -205,7 +206,7 @@ def solve(
     """Compute the stabilised camera path from the estimated motion.
 
     Args:
-        motion: The result of `analyse`.
+        motion: The result of `analyse`, or its file.
         config: Settings; None for the defaults. The section `path` controls the solver.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
         gyro: Camera rotation from `gyro_rotation`; None to use visual motion alone.
@@ -234,9 +235,9 @@ def solve(
         raise TypeError("gyro must be the rotation that stabilize.gyro_rotation returns, not the path of a log")
     if isinstance(gyro, tuple):
         raise TypeError("stabilize.gyro_rotation returns (rotation, notes); pass only the rotation as gyro")
-    if isinstance(motion, str | Path):
-        raise TypeError("motion must be the result of stabilize.analyse, not the path of a file")
-    config = apply_options(config, options, lambda _: open_clock(video, motion.timeline))
+    motion = as_motion(motion)
+    timeline = motion.timeline
+    config = apply_options(config, options, lambda _: open_clock(video, timeline))
     parameters = parameters_or_default(parameters)
     if video is not None:
         video = with_saved_rate(with_interlacing(video, config.decode), config.decode, motion.timeline)
@@ -249,7 +250,7 @@ def solve(
 @takes_options(GyroOptions)
 def gyro_rotation(
     source: PathLike,
-    motion: Motion,
+    motion: Motion | PathLike,
     log: PathLike | None = None,
     config: Config | None = None,
     progress: StageProgress | None = None,
@@ -261,7 +262,7 @@ def gyro_rotation(
 
     Args:
         source: Path of the video.
-        motion: The result of `analyse` for that video.
+        motion: The result of `analyse` for that video, or its file.
         log: Path of the log. None searches for a log beside the video, then for one embedded in it.
         config: Settings; None for the defaults. The section `gyro` controls reading and synchronisation.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
@@ -284,14 +285,14 @@ def gyro_rotation(
     """
     config = with_options(config, **options)
     parameters = parameters_or_default(parameters)
-    gyro = synchronise_motion(motion, source, log, config.gyro, progress, parameters=parameters.fusion)
+    gyro = synchronise_motion(as_motion(motion), source, log, config.gyro, progress, parameters=parameters.fusion)
     return gyro.rotation, (*gyro.notes, *horizon_notes(config.path, gyro.rotation, parameters=parameters.fusion.log))
 
 
 @takes_options(RenderOptions)
 def render(
     source: Source,
-    path: StablePath,
+    path: StablePath | PathLike,
     target: PathLike,
     config: Config | None = None,
     progress: StageProgress | None = None,
@@ -307,16 +308,16 @@ def render(
 
     Args:
         source: Path of the video, or the `MediaInfo` that `stabilize.video.probe.probe` returned for it.
-        path: The result of `solve` for that video.
+        path: The result of `solve` or `path_from_warps` for that video, or its file.
         target: Output video file, or an image sequence such as "frames/%04d.png".
         config: Settings; None for the defaults. The sections `render` and `encode` control the output; `decode` should
             be that of the analysis, and `part` may select a range within the analysed one.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
         mask: Path of a second video that shows the origin of each output pixel: white for the frame itself, grey (128)
             for neighbouring frames, and black for synthesised pixels.
-        check_source: Whether to compare the video with the analysed one. Other footage is refused, and a file that may
-            be a re-encoded or graded copy gives a warning. Pass False to apply the path to another video of the same
-            frames and aspect ratio, at any size: a matte, a depth map or the original of a proxy.
+        check_source: Whether to compare the video with the analysed one. Another file must show the same motion in the
+            same frames, at any size, as a graded copy or the original of a proxy does. Pass False for one that
+            cannot, such as a matte or a depth map.
         **options: Options of `render --path`, such as `overwrite=True`. They override `config`; see `with_options`.
 
     Returns:
@@ -336,14 +337,14 @@ def render(
         ```
     """
     config = options_for(source, config, options)
-    if not check_source:
-        source = with_saved_rate(inspect_video(source, config), config.decode, path.timeline)
-        path = for_other_video(path, source, config.render)
+    path_file = path if isinstance(path, str | os.PathLike) else None
+    source = inspect_video(source, config)
+    path = as_path(path, source.path)
+    source = with_saved_rate(source, config.decode, path.timeline)
+    path, source_notes = path_for_video(path, source, config, check_source=check_source)
     plan = plan_run(source, config, RunRequest(target, "render", mask=mask), path)
+    check_outputs([path_file], plan.request, overwrite=True)
     check_files_of(plan)  # refuses outputs that cannot be written, before any work is done
-    source_notes = (
-        check_source_video(plan.source, path) if check_source else frame_count_notes(path, plan.source, config)
-    )
     trimmed_plan = limit_to_path(plan, path)  # only the frames that the path covers
     rendered = render_path(trimmed_plan, path, progress)
     return merge_notes((*source_notes, *rendered.notes))

@@ -19,7 +19,7 @@ from numpy.typing import ArrayLike
 from stabilize.core import Float
 from stabilize.errors import OutputError, UsageError
 from stabilize.files import raise_as, write_text
-from stabilize.files.frame_arrays import FPS_MAX, FPS_MIN, FrameArrays, check_fps, to_numpy, write_video
+from stabilize.files.frame_arrays import FPS_MAX, FPS_MIN, FrameArrays, check_fps, check_frames, to_numpy, write_video
 from stabilize.files.leftovers import temporary_folder
 from stabilize.files.reading import PathLike
 from stabilize.fusion.sync.find import with_tables
@@ -83,6 +83,14 @@ def open_run(source: ArrayInput, config: Config, progress: StageProgress | None 
 
             read_logs = partial(with_tables, [Candidate(log)], config.gyro)
         yield Run(plan, progress, read_logs=read_logs)
+
+
+def frame_arrays(frames: object, name: str, pixels: str) -> FrameArrays:
+    """Check the frames of the named argument, and their channel order. Raises UsageError."""
+    if pixels not in ("rgb", "bgr"):
+        raise UsageError(f"pixels is the channel order of the frames: it must be rgb or bgr, not {pixels!r:.40}")
+    with array_errors():
+        return check_frames(frames, name, is_bgr=pixels == "bgr")
 
 
 def array_clock(source: ArrayInput) -> FrameClock:

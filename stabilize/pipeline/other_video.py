@@ -12,21 +12,26 @@ from stabilize.core import FrameGeometry, StablePath, Timeline
 from stabilize.errors import MotionError
 from stabilize.notes.note import Note
 from stabilize.notes.rendering import frame_counts_differ
+from stabilize.path.mesh import MeshPath
 from stabilize.path.similarity import SimilarityPath
 from stabilize.settings import PartConfig, RenderConfig
 from stabilize.settings.config import Config
 from stabilize.video.decode.container import open_container
 from stabilize.video.decode.demuxer import Demuxer
-from stabilize.video.decode.reader import read_luma
+from stabilize.video.decode.packet_times import read_timestamps
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE
 
 ASPECT_TOLERANCE = 0.01  # A proxy's sides are rounded to even numbers.
-COUNTING_SIZE = 16, 16  # at which frames are read for their timestamps
 
 
-def for_other_video[AnyPath: StablePath](path: AnyPath, info: MediaInfo, config: RenderConfig) -> AnyPath:
-    """Return the path at the frame size and on the clock of a video. Raises MotionError if it cannot fit."""
+def for_other_video[AnyPath: StablePath](
+    path: AnyPath, info: MediaInfo, config: RenderConfig, *, may_be_part: bool = False
+) -> AnyPath:
+    """Return the path at the frame size and on the clock of a video. Raises MotionError if it cannot fit.
+
+    If it `may_be_part` of the video, it is placed by its times, which the caller must then confirm.
+    """
     geometry = info.video.geometry.whole
     solved = path.geometry.whole
     if solved.rotation not in (None, info.video.rotation):
@@ -39,7 +44,7 @@ def for_other_video[AnyPath: StablePath](path: AnyPath, info: MediaInfo, config:
         path = path.resized(geometry)
     # A hyperlapse has a clock of its own, which the renderer checks.
     if config.hyperlapse is None and not _shares_clock(path.timeline, info):
-        path = cast("AnyPath", _on_clock_of(info, path))
+        path = cast("AnyPath", _on_clock_of(info, path, may_be_part))
     return path
 
 
@@ -89,12 +94,11 @@ def _packet_timestamps(info: MediaInfo) -> list[int | None]:
 
 
 def _frame_timestamps(info: MediaInfo) -> list[int]:
-    """Return the timestamp of each decoded frame of the whole video."""
-    with read_luma(replace(info, span=WHOLE), COUNTING_SIZE) as frames:
-        return [pts for pts, _ in frames]
+    """Return the timestamp of each frame of the whole video."""
+    return read_timestamps(replace(info, span=WHOLE))
 
 
-def _on_clock_of(info: MediaInfo, path: StablePath) -> StablePath:
+def _on_clock_of(info: MediaInfo, path: StablePath, may_be_part: bool) -> StablePath:
     """Give each frame of the path the timestamp of the video's frame with the same index."""
     pts = np.array(_frame_timestamps(info), np.int64)
     if len(pts) != len(path.timeline):
@@ -102,15 +106,20 @@ def _on_clock_of(info: MediaInfo, path: StablePath) -> StablePath:
         overlapping = fewer[(more[0] <= fewer) & (fewer <= more[-1])]
         if path.timeline.time_base == info.video.time_base and np.isin(overlapping, more).all():
             return path  # The renderer pairs the frames by their timestamps, and reports those without a partner.
-        raise MotionError(
-            f"{info.path}: has {len(pts)} frames and the path {len(path.timeline)}; with other timestamps than the "
-            "analysed video, it needs exactly as many"
-        )
     timeline = Timeline(pts, info.video.time_base)
+    if len(pts) > len(path.timeline) and may_be_part:
+        first = timeline.nearest(round(int(path.timeline.pts[0]) * path.timeline.time_base / timeline.time_base))
+        timeline = replace(timeline, pts=pts[first : first + len(path.timeline)])
+    if len(timeline) != len(path.timeline):
+        raise MotionError(
+            f"{info.path}: has {len(pts)} frames and the path {len(path.timeline)}, so it belongs to another video; "
+            "with other timestamps than the analysed video, it needs exactly as many"
+        )
+    timeline = replace(timeline, source=path.timeline.source)
     if isinstance(path, SimilarityPath):
         return replace(path, camera=replace(path.camera, timeline=timeline))
     # Imported late, because SciPy's rotations take half a second to load and most runs do not need them.
     from stabilize.path.rotation.path import RotationPath
     from stabilize.path.rotation.sphere_path import SpherePath
 
-    return replace(path, timeline=timeline) if isinstance(path, RotationPath | SpherePath) else path
+    return replace(path, timeline=timeline) if isinstance(path, RotationPath | SpherePath | MeshPath) else path

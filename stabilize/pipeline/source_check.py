@@ -1,55 +1,144 @@
-"""Check that a path from a Python caller belongs to the video and the time range that are rendered.
+"""Check that a path belongs to the video and the time range that are rendered.
 
-The file's fingerprint decides first. If it differs, thumbnails distinguish other footage, which is refused, from a
-re-encoded or colour-graded copy, which is rendered with a warning.
+The file's fingerprint decides first. If it differs, the camera's motion in a few excerpts tells other footage, which
+is refused, from the original of a proxy or a graded copy. It also shows whether their frames are in step.
 """
 
-from collections.abc import Sequence
+import logging
 from dataclasses import replace
-from itertools import islice
+from typing import cast
 
 import numpy as np
+from numpy.typing import NDArray
 
-from stabilize.core import Float, Motion, StablePath, UInt8
-from stabilize.core.geometry import NO_BARS
-from stabilize.core.source import SourceVideo
-from stabilize.errors import MotionError
+from stabilize.core import Motion, StablePath
+from stabilize.errors import InputError, MotionError, SolveError
+from stabilize.files.reading import PathLike
+from stabilize.geometry.similarity import Complex
+from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.notes.rendering import path_of_other_file
+from stabilize.path.measure import SolvedPath, path_steps
+from stabilize.path.shake import rms
+from stabilize.pipeline.analysis import measure
+from stabilize.pipeline.other_video import for_other_video, frame_count_notes
 from stabilize.pipeline.plan import RunPlan, plan_run
-from stabilize.pipeline.source import with_saved_part
+from stabilize.pipeline.route import fuse_and_smooth
+from stabilize.pipeline.saved import load_solution
+from stabilize.pipeline.solve_plan import plan_solve
+from stabilize.pipeline.source import inspect_video, with_saved_part, with_saved_projection
+from stabilize.reporting.solution import Solution
+from stabilize.settings import MotionConfig
 from stabilize.settings.config import Config
 from stabilize.storage.motion_file import fingerprint
-from stabilize.video.decode.reader import read_luma
+from stabilize.video.decode.interlace_detection import with_saved_rate
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
 
-THUMBNAIL_SIZE = 48, 48
-THUMBNAIL_COUNT = 3
-THUMBNAIL_STEP_FRAMES = 5
-GRADIENT_LEVELS_MIN = 0.5  # a thumbnail with a lower standard deviation of its gradient is blank, as in a fade
-# In the test recordings, gradients correlate by at most 0.14 between clips, and by 0.94 or more with a graded copy.
-CORRELATION_MIN = 0.5
+logger = logging.getLogger(__name__)
+
+SOURCE_NOTE_KINDS = "other_source", "unmatched_frames"  # of the notes of `path_for_video`
+EXCERPTS, EXCERPT_FRAMES = 3, 24
+EXCERPT_FRAMES_MIN = 6  # fewer give too few accelerations to compare
+EXCERPT_ANALYSIS = MotionConfig(long_side=320, mesh=False)
+CORRELATION_MIN = 0.8  # of the camera's accelerations
+LAG_TOLERANCE = 0.02  # by which noise may favour a neighbouring frame in smooth motion
+STILL_UNITS = 1e-4  # RMS acceleration per frame below which it is mostly noise: 0.03 px of 640
 
 
 def with_source_video(motion: Motion, info: MediaInfo) -> Motion:
     """Return the motion with the identity of its video. Paths inherit it with the timeline. Raises InputError."""
-    first_pts = int(motion.timeline.pts[0])
-    source = SourceVideo(fingerprint(info.path).sha256, first_pts, _read_thumbnails(info, first_pts))
-    return replace(motion, timeline=replace(motion.timeline, source=source))
+    return replace(motion, timeline=replace(motion.timeline, source=fingerprint(info.path)))
 
 
-def check_source_video(info: MediaInfo, path: StablePath) -> tuple[Note, ...]:
-    """Return a warning if the path was computed from another file. Raises MotionError if that shows other footage."""
-    source = path.timeline.source
-    if source is None or source.sha256 == fingerprint(info.path).sha256:
-        return ()
-    if source.thumbnails and _is_other_footage(source.thumbnails, _read_thumbnails(info, source.first_pts)):
+def solution_for_video(
+    file: PathLike, info: MediaInfo, config: Config, *, check_source: bool = True
+) -> tuple[Solution, MediaInfo]:
+    """Load a `path_for_video`, and return it with the video as it is read for that path. Raises MotionError."""
+    solution = load_solution(file, info.path)
+    info = with_saved_rate(info, config.decode, solution.path.timeline)
+    path, notes = path_for_video(solution.path, info, config, check_source=check_source)
+    return replace(solution, path=path).after({}, notes), info
+
+
+def path_for_video[AnyPath: StablePath](
+    path: AnyPath, info: MediaInfo, config: Config, *, check_source: bool = True
+) -> tuple[AnyPath, tuple[Note, ...]]:
+    """Return a path at the frame size and on the clock of a video, with notes if it was made from another file.
+
+    Raises MotionError if it does not fit, or with `check_source`, if the video shows another motion.
+    """
+    if check_source and path.timeline.source in (None, fingerprint(info.path)):
+        return path, ()
+    whole = replace(info, span=WHOLE)
+    fitted = for_other_video(path, whole, config.render, may_be_part=check_source)
+    notes = frame_count_notes(fitted, whole, config)
+    if not check_source:
+        return fitted, notes
+    agreements = _excerpts_agree(cast("SolvedPath", fitted), whole, config) if hasattr(fitted, "poses") else [False]
+    decided = [agrees for agrees in agreements if agrees is not None]
+    if decided and 2 * sum(decided) <= len(decided):
         raise MotionError(
-            f"{info.path}: the camera path belongs to another video; analyse it again from this file, or pass "
-            "check_source=False to `render` if this is a matte or another layer of the analysed footage"
+            Message(
+                f"{info.path}: the path belongs to another video, or to frames that are out of step with these, "
+                "as the camera's motion does not match; analyse this file, or for a matte, render with ",
+                Option("--no-check-source", True),
+            )
         )
-    return (path_of_other_file(info.path.name),)
+    return fitted, (path_of_other_file(info.path.name, is_confirmed=bool(decided)), *notes)
+
+
+def _excerpts_agree(path: SolvedPath, info: MediaInfo, config: Config) -> list[bool | None]:
+    """Compare the shakiest excerpt of each part of a path with the video. None means that neither shows any shake."""
+    analysis = with_saved_projection(Config(motion=EXCERPT_ANALYSIS, decode=config.decode), path.geometry)
+    info, poses = inspect_video(info, analysis), path.poses()[0]
+    parts = np.array_split(np.arange(len(poses)), np.clip(len(poses) // EXCERPT_FRAMES, 1, EXCERPTS))
+    agreements: list[bool | None] = []
+    for part in parts:
+        frames = part[_shakiest(poses[part])]
+        measured = _measured_poses(info, path.timeline.pts[frames], analysis)
+        agreements.append(measured is not None and _is_same_shake(poses[frames], measured))
+    logger.info("whether the path's motion agrees with each excerpt of the video: %s", agreements)
+    return agreements
+
+
+def _shakiest(poses: Complex) -> slice:
+    """Return the excerpt with the most shake. The square root keeps a cut or a single jolt from deciding."""
+    if len(poses) <= EXCERPT_FRAMES:
+        return slice(None)
+    totals = np.convolve(np.sqrt(np.abs(_accelerations(poses))), np.ones(EXCERPT_FRAMES - 2), "valid")
+    first = int(totals.argmax())
+    return slice(first, first + EXCERPT_FRAMES)
+
+
+def _measured_poses(info: MediaInfo, pts: NDArray[np.int64], config: Config) -> Complex | None:
+    """Return the camera's poses (n, 2) in the frames of a video with these timestamps; None if it lacks them."""
+    try:
+        motion, _ = measure(replace(info, span=Span(int(pts[0]), int(pts[-1]) + 1)), config, matches=False)
+        _, path = fuse_and_smooth(plan_solve(motion, None, config))
+    except InputError, MotionError, SolveError:
+        return None
+    return path.poses()[0][np.isin(motion.timeline.pts, pts)] if np.isin(pts, motion.timeline.pts).all() else None
+
+
+def _is_same_shake(expected_poses: Complex, measured_poses: Complex) -> bool | None:
+    """Return whether two cameras shake alike and in step; None if they hardly shake."""
+    expected, measured = _accelerations(expected_poses), _accelerations(measured_poses)
+    if len(expected_poses) < EXCERPT_FRAMES_MIN:
+        return False
+    if max(map(rms, (expected, measured))) < STILL_UNITS:
+        return None
+    in_step = _correlation(expected, measured)
+    out_of_step = max(_correlation(expected[1:], measured[:-1]), _correlation(expected[:-1], measured[1:]))
+    return in_step >= max(CORRELATION_MIN, out_of_step - LAG_TOLERANCE)
+
+
+def _accelerations(poses: Complex) -> Complex:
+    return np.diff(path_steps(poses)[:, 1])
+
+
+def _correlation(first: Complex, second: Complex) -> float:
+    return float(np.vdot(first, second).real / max(float(np.linalg.norm(first) * np.linalg.norm(second)), 1e-30))
 
 
 def limit_to_path(plan: RunPlan, path: StablePath) -> RunPlan:
@@ -72,29 +161,3 @@ def limit_to_path(plan: RunPlan, path: StablePath) -> RunPlan:
 
 def _with_start(config: Config, start_s: float) -> Config:
     return replace(config, part=replace(config.part, start_s=start_s))
-
-
-def _read_thumbnails(info: MediaInfo, first_pts: int) -> tuple[UInt8, ...]:
-    """Read whole frames, so that the thumbnails do not depend on the detected bars or the stereo layout."""
-    whole = replace(info, span=WHOLE, video=replace(info.video, bars=NO_BARS, stereo=None))
-    with read_luma(whole, THUMBNAIL_SIZE, Span(first_pts)) as frames:
-        spaced_frames = islice(frames, 0, None, THUMBNAIL_STEP_FRAMES)
-        return tuple(image.copy() for _, image in islice(spaced_frames, THUMBNAIL_COUNT))
-
-
-def _is_other_footage(analysed: Sequence[UInt8], given: Sequence[UInt8]) -> bool:
-    """Return whether the analysed frames are missing or all look different. Blank frames are no evidence."""
-    if not given:
-        return True
-    correlations = [
-        abs(np.corrcoef(first, second)[0, 1])  # an inverted copy, such as that of a film negative, matches too
-        for first, second in zip(map(_gradients, analysed), map(_gradients, given), strict=False)
-        if min(first.std(), second.std()) >= GRADIENT_LEVELS_MIN
-    ]
-    return bool(correlations and max(correlations) < CORRELATION_MIN)
-
-
-def _gradients(image: UInt8) -> Float:
-    """Return the differences between vertical and between horizontal neighbours, as one vector."""
-    levels = image.astype(np.float64)
-    return np.concatenate([np.diff(levels, axis=axis).ravel() for axis in (0, 1)])

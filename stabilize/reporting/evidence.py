@@ -217,6 +217,13 @@ def evidence(  # noqa: PLR0917
     )
 
 
+def unassessed_evidence(path: SolvedPath) -> Evidence:
+    """Return the statistics of a path whose motion and settings are not at hand: its crop, but not its shake."""
+    unknown = Tracking(np.zeros(len(path.timeline) - 1, bool), is_analysed=False)
+    facts = evidence(path, np.ones(len(path.timeline)), 0, False, (), tracking=unknown)
+    return replace(facts, shake_unknown="unassessed")
+
+
 def with_gyro_use(facts: Evidence, synchronised: CameraRotation | None, used: CameraRotation | None) -> Evidence:
     """Add how a log was synchronised, and the fraction of the frames in which the path `used` it."""
     sync = None if synchronised is None else synchronised.sync

@@ -142,13 +142,18 @@ def read_archive(path: PathLike, kind: FileKind) -> Iterator[Archive]:
 
 def is_of_kind(path: PathLike, kind: FileKind) -> bool:
     """Return whether a file is an archive with the marker of a format. Its content may still be damaged."""
+    return kind.marker in array_names(path)
+
+
+def array_names(path: PathLike) -> frozenset[str]:
+    """Return the names of the arrays in an .npz file; none if it is not one, or cannot be read."""
     try:
         with _BoundedFile(local_file(path)) as file, zipfile.ZipFile(file) as archive:
-            return f"{kind.marker}.npy" in archive.namelist()
+            return frozenset(name.removesuffix(".npy") for name in archive.namelist() if name.endswith(".npy"))
     except (ReadError, OSError):
-        return False
+        return frozenset()
     except DAMAGE_ERRORS:
-        return False
+        return frozenset()
 
 
 def write_archive(

@@ -2,7 +2,7 @@
 
 import re
 from contextlib import suppress
-from dataclasses import asdict, dataclass, fields, replace
+from dataclasses import asdict, fields, replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
@@ -17,7 +17,7 @@ from stabilize.core.checks import require
 from stabilize.core.geometry import NO_BARS, Bars
 from stabilize.core.matches import COORDINATE_UNITS_MAX, Matches
 from stabilize.core.motion import EDGE_SEGMENTS
-from stabilize.core.source import SourceVideo
+from stabilize.core.source import Fingerprint
 from stabilize.errors import MotionError, file_errors
 from stabilize.files.fingerprints import size_and_hash
 from stabilize.files.reading import PathLike
@@ -39,28 +39,17 @@ NO_FRACTIONS = np.zeros(0, np.float32)  # stored where one of `PAIR_FRACTIONS` i
 SCHEMA_1_MESH = 10, 17  # rows and columns of nodes, whichever side of the frame is the longer
 
 
-@dataclass(frozen=True, slots=True)
-class Fingerprint:
-    """Identifies a video file."""
-
-    size_bytes: int
-    """Size of the file."""
-    sha256: str
-    """Hash of the size and the first and last MiB, or all of an image, in hexadecimal."""
-
-
 def fingerprint(path: PathLike, size_bytes: int | None = None, *, ends_only: bool = False) -> Fingerprint:
     """Compute the fingerprint of a file, with the arguments of `size_and_hash`. Raises InputError."""
     with file_errors():
         return Fingerprint(*size_and_hash(path, size_bytes, ends_only=ends_only))
 
 
-def check_origin(video: Path, origin: Fingerprint | None, file: Path, alternative: str = "") -> None:
-    """Raise MotionError if a file was made of another video. `alternative` continues the advice in its message."""
+def check_origin(video: Path, origin: Fingerprint | None, file: Path) -> None:
+    """Raise MotionError if a file was made of another video."""
     if origin is not None and origin != fingerprint(video):
         raise MotionError(
-            f"{file} belongs to another video, or to an earlier version of {video}; "
-            f"analyse the video again{alternative}"
+            f"{file} belongs to another video, or to an earlier version of {video}; analyse the video again"
         )
 
 
@@ -228,8 +217,7 @@ def read_video_header(archive: Archive) -> tuple[Timeline, FrameGeometry, Finger
     pts = archive.array("pts", np.int64, (None,))
     require(len(pts) > 0, "it has no frames")
     source = _parse_source(header["source"])
-    video = None if source is None else SourceVideo(source.sha256, int(pts[0]))
-    timeline = Timeline(pts, _parse_time_base(header["time_base"]), source=video)
+    timeline = Timeline(pts, _parse_time_base(header["time_base"]), source=source)
     return timeline, _parse_geometry(header["geometry"]), source
 
 

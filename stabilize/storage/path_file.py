@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 
 from stabilize.core import MESH_NODES_MAX, CameraPath, FrameGeometry, StablePath, Timeline
 from stabilize.core.checks import require
+from stabilize.core.source import Fingerprint
 from stabilize.files.reading import PathLike
 from stabilize.geometry.lens_correction import LensCorrection
 from stabilize.geometry.rotation import BANDS, CameraRotation
@@ -20,6 +21,7 @@ from stabilize.motion.fitting.mesh import mesh_shape
 from stabilize.notes.note import Note, NoteRecord, as_notes
 from stabilize.path.coverage import RAYS, TRUST_LEVELS, Coverage
 from stabilize.path.measure import SolvedPath, window_cropping_ratio
+from stabilize.path.mesh import MeshPath
 from stabilize.path.rotation.path import RotationPath
 from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.path.similarity import SimilarityPath
@@ -27,7 +29,7 @@ from stabilize.reporting.evidence import Evidence, zoom_range
 from stabilize.reporting.tracking import Tracking
 from stabilize.runtime import spool
 from stabilize.storage.archive import Archive, FileKind, Shape, read_archive, write_archive
-from stabilize.storage.motion_file import Fingerprint, read_video_header, video_header
+from stabilize.storage.motion_file import read_video_header, video_header
 
 NOTES_BYTES_MAX, NOTE_CHARACTERS_MAX, NOTE_RANGES_MAX = 1 << 15, 1000, 100  # so that they fit into the header
 type Arrays = dict[str, NDArray[Any]]
@@ -174,11 +176,16 @@ def _similarity_arrays(path: SimilarityPath) -> Arrays:
     return arrays
 
 
+def _mesh_shape(stored: Any) -> tuple[int, int]:
+    mesh = msgspec.convert(stored, tuple[int, int])
+    require(min(mesh) >= 2 and max(mesh) <= MESH_NODES_MAX, f"the mesh must have 2 to {MESH_NODES_MAX} nodes per side")
+    return mesh
+
+
 def _similarity_specs(frames: int, geometry: FrameGeometry, facts: Any) -> dict[str, tuple[type, Shape]]:
     # Earlier versions wrote no "mesh", also in schema 5: theirs is always the standard one.
     stored = msgspec.convert(facts, dict[str, Any]).get("mesh", mesh_shape(geometry.half_extent))
-    mesh = msgspec.convert(stored, tuple[int, int])
-    require(min(mesh) >= 2 and max(mesh) <= MESH_NODES_MAX, f"the mesh must have 2 to {MESH_NODES_MAX} nodes per side")
+    mesh = _mesh_shape(stored)
     specs: dict[str, tuple[type, Shape]] = {
         "step": (np.float64, (frames - 1, 4)),
         "wobble": (np.float16, (frames, *mesh, 2)),
@@ -275,12 +282,23 @@ def _read_rotation(
     return RotationPath(timeline, geometry, shots, camera, arrays["virtual"], arrays["zoom"], correction)
 
 
+def _mesh_specs(frames: int, _: FrameGeometry, facts: Any) -> dict[str, tuple[type, Shape]]:
+    return {"nodes": (np.float32, (frames, *_mesh_shape(facts["mesh"]), 2))}
+
+
 SPHERE_ARRAYS = "orientation", "virtual"
 PATH_FORMATS = {
     "similarity": _PathFormat(
         SimilarityPath, _similarity_arrays, _similarity_facts, _similarity_specs, _read_similarity
     ),
     "rotation": _PathFormat(RotationPath, _rotation_arrays, _rotation_facts, _rotation_specs, _read_rotation),
+    "mesh": _PathFormat(
+        MeshPath,
+        lambda path: {"nodes": path.nodes},
+        lambda path: {"mesh": path.nodes.shape[1:3], "border": path.border},
+        _mesh_specs,
+        lambda timeline, geometry, _, arrays, facts: MeshPath(timeline, geometry, arrays["nodes"], facts["border"]),
+    ),
     "sphere": _PathFormat(
         SpherePath,
         lambda path: {name: getattr(path, name) for name in SPHERE_ARRAYS},

@@ -16,7 +16,7 @@ from stabilize.errors import UsageError
 from stabilize.files.frame_arrays import SIDE_MIN_PX, is_tensor
 from stabilize.files.reading import PathLike
 from stabilize.notes import live as live_notes
-from stabilize.pipeline.array_input import ArrayInput, GyroInput, is_in_memory, open_run
+from stabilize.pipeline.array_input import ArrayInput, GyroInput, frame_arrays, is_in_memory, open_run
 from stabilize.pipeline.clocks import even_clock, open_clock
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
@@ -35,7 +35,7 @@ from stabilize.streaming.ignored import (
     without_idle_networks,
 )
 from stabilize.streaming.images import image_frame, image_info, is_live_image, nominal_rate
-from stabilize.streaming.sequences import frame_arrays, frames_to_arrays
+from stabilize.streaming.sequences import frames_to_arrays
 from stabilize.streaming.stabilizer import LiveStabilizer
 from stabilize.video.buffers import frame_to_ndarray
 from stabilize.video.frame import Frame

@@ -9,13 +9,12 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from stabilize.core import Float, Motion
-from stabilize.errors import UsageError
-from stabilize.files.frame_arrays import FrameArrays, check_frames, to_numpy
+from stabilize.files.frame_arrays import FrameArrays, to_numpy
 from stabilize.files.reading import PathLike
 from stabilize.geometry.rotation import CameraRotation
 from stabilize.notes.input import narrow_value_range
 from stabilize.path.measure import SolvedPath
-from stabilize.pipeline.array_input import ArrayInput, GyroInput, array_clock, array_errors, open_run
+from stabilize.pipeline.array_input import ArrayInput, GyroInput, array_clock, frame_arrays, open_run
 from stabilize.pipeline.mask_arrays import takes_mask_arrays
 from stabilize.pipeline.plan import RunPlan
 from stabilize.pipeline.route import solve_run
@@ -132,14 +131,6 @@ def _range_warnings(arrays: FrameArrays) -> tuple[str, ...]:
         return ()
     maximum = max(int(to_numpy(frame).max()) for frame in arrays.frames)
     return (narrow_value_range(maximum),) if 0 < maximum <= WHITE_10_BIT else ()
-
-
-def frame_arrays(frames: object, name: str, pixels: str) -> FrameArrays:
-    """Check the frames of the named argument, and their channel order. Raises UsageError."""
-    if pixels not in ("rgb", "bgr"):
-        raise UsageError(f"pixels is the channel order of the frames: it must be rgb or bgr, not {pixels!r:.40}")
-    with array_errors():
-        return check_frames(frames, name, is_bgr=pixels == "bgr")
 
 
 def frames_to_arrays(

@@ -33,6 +33,7 @@ ALLOWED = {  # (file, what it calls): why that reaches no path of a user
     ("stabilize/streaming/tails.py", "os.open"): "a pipe or device, to be read",
     ("stabilize/motion/tracking/tracks.py", "source.open"): "a motion source on a device",
     ("stabilize/pipeline/refining.py", "source.open"): "the same",
+    ("stabilize/pipeline/image_flow.py", "source.open"): "the same",
     ("stabilize/video/encode/segments.py", "pending.open"): "a pending file",
     ("stabilize/nets/weights/http_client.py", "file.open"): "a download, in a temporary folder",
     ("stabilize/pipeline/sinks.py", "VideoWriter"): "ours, which writes into a pending file",

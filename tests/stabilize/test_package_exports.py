@@ -13,6 +13,7 @@ FUNCTIONS = {
     *("analyse", "batch", "find_jobs", "live", "render", "shake", "solve", "stabilize_video"),
     *("join", "analyze", "cropping_ratio", "gyro_rotation", "stabilize_frames", "whole_frame_field"),
     *("with_options", "stabilize_array", "inspect_run", "points_to_input", "points_to_output"),
+    *("save_motion", "load_motion", "save_path", "load_path", "path_from_warps", "optical_flow"),
 }
 ALIASES = {"analyze": "analyse"}
 

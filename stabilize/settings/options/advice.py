@@ -37,6 +37,8 @@ def _spell_as_keyword(option: Option) -> str:
 
     The name of a setting, and an option that only the command line has, are returned unchanged.
     """
+    if option.flag == "--no-check-source":
+        return "check_source=False"
     keyword = keyword_of(option.flag)
     has_keyword = option.flag.startswith("--") and (keyword in Options.__annotations__ or keyword in FILE_KEYWORDS)
     if not has_keyword:

@@ -22,7 +22,7 @@ def write_scene(file, seed, gamma=1.0):
     with av.open(file, "w") as container:
         stream = container.add_stream("libx264", rate=RATE, width=128, height=72)
         for index in range(FRAMES):
-            image = world[index % 3 :, index % 4 :][:72, :128].copy()
+            image = world[index % (3 + 2 * seed) :, index % (4 - 2 * seed) :][:72, :128].copy()
             container.mux(stream.encode(av.VideoFrame.from_ndarray(image, format="gray")))
         container.mux(stream.encode())
     return file
@@ -72,16 +72,17 @@ def test_every_kind_of_path_knows_its_video(clip, motion, setting, tmp_path):
     assert frame_count(tmp_path / "out.mp4") == len(path.timeline)
 
 
-def test_a_graded_copy_gives_a_warning_and_an_exact_copy_none(clip, path, tmp_path):
+def test_a_graded_copy_gives_a_note_and_an_exact_copy_none(clip, path, tmp_path):
     graded = write_scene(tmp_path / "graded.mp4", seed=0, gamma=0.4)
-    assert "other_source" in kinds(render(graded, path, tmp_path / "a.mp4"))
-    assert "other_source" not in kinds(render(shutil.copy(clip, tmp_path), path, tmp_path / "b.mp4"))
+    assert [note.severity for note in as_notes(render(graded, path, tmp_path / "a.mp4"))] == ["note"]
+    assert not render(shutil.copy(clip, tmp_path), path, tmp_path / "b.mp4")
 
 
-def test_a_saved_motion_gives_a_warning_for_another_file(clip, motion, tmp_path):
+def test_a_saved_motion_still_knows_its_video(clip, motion, tmp_path):
     save_motion(motion, tmp_path / "motion.npz", fingerprint(clip))
     path = solve(load_motion(tmp_path / "motion.npz")[0])
-    assert "other_source" in kinds(render(write_scene(tmp_path / "other.mp4", seed=1), path, tmp_path / "out.mp4"))
+    with pytest.raises(MotionError, match="check_source=False"):
+        render(write_scene(tmp_path / "other.mp4", seed=1), path, tmp_path / "out.mp4")
 
 
 @pytest.mark.parametrize("trim, frames", [({}, 6), ({"start": 2}, 2), ({"end": 2}, 4)])

@@ -11,6 +11,7 @@ from stabilize.config import Config
 from stabilize.core import PAIR_FRACTIONS, Subject
 from stabilize.path.coverage import Coverage, covered_radii
 from stabilize.path.crop_solver.parameters import CoverageParameters
+from stabilize.path.mesh import MeshPath
 from stabilize.path.rotation.sphere_path import SpherePath
 from stabilize.pipeline.route import solve_motion
 from stabilize.storage.motion_file import save_motion
@@ -45,9 +46,14 @@ def sphere_path():
     return SpherePath(flat.timeline, geometry, flat.shots, flat.camera.orientation, flat.virtual)
 
 
+def mesh_path():
+    flat = rotation_path()
+    return MeshPath(flat.timeline, flat.geometry, np.zeros((len(flat.timeline), 10, 17, 2), np.float32))
+
+
 @pytest.mark.parametrize("kind", PATH_FORMATS)
 def test_the_arrays_of_a_path(tmp_path, kind):
-    path = {"similarity": similarity_path, "rotation": rotation_path, "sphere": sphere_path}[kind]()
+    path = {"similarity": similarity_path, "rotation": rotation_path, "sphere": sphere_path, "mesh": mesh_path}[kind]()
     if kind == "similarity":
         radius = covered_radii(path.camera, CoverageParameters())
         path = replace(path, coverage=Coverage(radius, np.ones(len(path.timeline)), 0.2))

@@ -10,10 +10,11 @@ from typing import Any
 import numpy as np
 import pytest
 
+from stabilize.core.source import Fingerprint
 from stabilize.errors import MotionError
 from stabilize.path.measure import SolvedPath
 from stabilize.path.similarity import SimilarityPath
-from stabilize.storage.motion_file import Fingerprint, save_motion
+from stabilize.storage.motion_file import save_motion
 from stabilize.storage.path_file import load_path, path_digest, save_path
 from tests.stabilize.storage.random_paths import EVIDENCE, FRAMES, rotation_path, similarity_path
 

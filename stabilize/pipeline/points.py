@@ -7,20 +7,22 @@ from numpy.typing import ArrayLike
 
 from stabilize.core import Float, StablePath, field_nodes
 from stabilize.errors import UsageError
+from stabilize.files.reading import PathLike
+from stabilize.geometry.grid import turn_clockwise
 from stabilize.path.whole_frame import whole_frame_field
+from stabilize.pipeline.saved import as_path
 
-type Size = tuple[int, int]  # (width, height) in px
 ITERATIONS_MAX, TOLERANCE_PX = 20, 1e-4
 
 
-def points_to_input(path: StablePath, frame: int, points: ArrayLike) -> Float:
+def points_to_input(path: StablePath | PathLike, frame: int, points: ArrayLike) -> Float:
     """Return where points of a stabilised frame lie in its input frame.
 
     Positions are pixels (x, y) of the upright frames, black bars included, with (0, 0) at the centre of the upper left
     pixel. They refer to an output that was not scaled or retimed. Beyond the output's edges, the warp is extrapolated.
 
     Args:
-        path: A path from `solve`.
+        path: A path from `solve`, or its file.
         frame: Index of the frame in the path.
         points: (..., 2) positions in the output.
 
@@ -30,14 +32,14 @@ def points_to_input(path: StablePath, frame: int, points: ArrayLike) -> Float:
     Raises:
         UsageError: The path has no such frame or is that of 360-degree video, or the points have another shape.
     """
-    return _backward_map(path, frame)(_as_points(points))
+    return _backward_map(as_path(path), frame)(_as_points(points))
 
 
-def points_to_output(path: StablePath, frame: int, points: ArrayLike) -> Float:
+def points_to_output(path: StablePath | PathLike, frame: int, points: ArrayLike) -> Float:
     """Return where points of an input frame lie in its stabilised frame; the inverse of `points_to_input`.
 
     Args:
-        path: A path from `solve`.
+        path: A path from `solve`, or its file.
         frame: Index of the frame in the path.
         points: (..., 2) positions in the input.
 
@@ -55,7 +57,7 @@ def points_to_output(path: StablePath, frame: int, points: ArrayLike) -> Float:
         original = stabilize.points_to_input(path, 5, steady)
         ```
     """
-    to_input, wanted = _backward_map(path, frame), _as_points(points)
+    to_input, wanted = _backward_map(as_path(path), frame), _as_points(points)
     estimate = wanted
     for _ in range(ITERATIONS_MAX):  # Newton's method
         reached = to_input(estimate)
@@ -98,15 +100,8 @@ def _backward_map(path: StablePath, frame: int) -> Callable[[Float], Float]:
     turns = (geometry.rotation or 0) // 90
 
     def to_input(points: Float) -> Float:
-        stored = _turn_clockwise(points, (height, width) if turns % 2 else (width, height), -turns)
+        stored = turn_clockwise(points, (height, width) if turns % 2 else (width, height), -turns)
         in_source = interpolate(stored[..., ::-1]).reshape(points.shape)
-        return _turn_clockwise(in_source, (whole.width, whole.height), turns)
+        return turn_clockwise(in_source, (whole.width, whole.height), turns)
 
     return to_input
-
-
-def _turn_clockwise(points: Float, size: Size, turns: int) -> Float:
-    """Return the positions of points after their image of this size has been rotated by some quarter turns."""
-    for _ in range(turns % 4):
-        points, size = np.stack([size[1] - 1 - points[..., 1], points[..., 0]], axis=-1), size[::-1]
-    return points

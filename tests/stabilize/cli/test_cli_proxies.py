@@ -1,0 +1,87 @@
+"""A path that was solved on a proxy fits the original, and the output can be an editor's intermediate codec."""
+
+import json
+
+import av
+import numpy as np
+import pytest
+
+import stabilize
+from stabilize.video.probe import probe
+from tests.stabilize.counted_clip import read_counts, write_counted
+
+FRAMES = 30
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("proxy")
+    proxy = write_counted(folder / "proxy.mkv", FRAMES)
+    write_counted(folder / "original.mov", FRAMES, scale=2)
+    stabilize.save_path(stabilize.solve(stabilize.analyse(proxy), max_borrow=0), folder / "path.npz")
+    return folder
+
+
+@pytest.mark.slow
+def test_the_original_is_rendered_and_exported(cli, folder, tmp_path):
+    given = folder / "original.mov", "--path", folder / "path.npz"
+    report = json.loads(cli("render", *given, "-o", tmp_path / "out.mov", "--json").out)
+    assert [(note["kind"], note["severity"]) for note in report["notes"]] == [("other_source", "note")]
+    assert probe(tmp_path / "out.mov").video.width == 512 and read_counts(tmp_path / "out.mov") == list(range(FRAMES))
+    with av.open(tmp_path / "out.mov") as container:
+        rows = np.array([frame.to_ndarray(format="gray")[40] for frame in container.decode(video=0)], float)
+    assert rows.std(axis=0).mean() < 0.1 * rows.std()  # the camera only shakes
+    assert cli("handover", *given, "-o", tmp_path / "original.json").code == 0
+    assert cli("handover", folder / "proxy.mkv", *given[1:], "-o", tmp_path / "proxy.json").code == 0
+    assert (tmp_path / "original.json").read_text() != (tmp_path / "proxy.json").read_text()
+
+
+@pytest.mark.slow
+def test_a_part_of_the_proxy_gives_that_part_of_the_original(folder, tmp_path):
+    path = stabilize.solve(stabilize.analyse(folder / "proxy.mkv", start="11f", end="23f"))
+    stabilize.render(folder / "original.mov", path, tmp_path / "out.mov")
+    assert read_counts(tmp_path / "out.mov") == list(range(11, 23))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("change", [{"first": 1}, {"seed": 1}], ids=["one frame late", "another take"])
+def test_frames_that_do_not_correspond_are_refused(cli, folder, change, tmp_path):
+    other = write_counted(tmp_path / "other.mov", FRAMES, scale=2, **change)
+    for command, output in (("render", "out.mov"), ("handover", "out.csv")):
+        assert cli(command, other, "--path", folder / "path.npz", "-o", tmp_path / output).code == 5
+    assert list(tmp_path.iterdir()) == [other]
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize(
+    "codec, profile, written, pix_fmt",
+    [
+        ("dnxhr", None, "DNXHR HQ", "yuv422p"),
+        ("dnxhr", "lb", "DNXHR LB", "yuv422p"),
+        ("dnxhr", "hqx", "DNXHR HQX", "yuv422p10le"),
+        ("dnxhr", "444", "DNXHR 444", "yuv444p10le"),
+        ("prores", None, "HQ", "yuv422p10le"),
+        ("prores", "proxy", "Proxy", "yuv422p10le"),
+        ("prores", "4444", "4444", "yuv444p12le"),
+    ],
+)
+def test_the_chosen_profile_is_written(cli, folder, codec, profile, written, pix_fmt, tmp_path):  # noqa: PLR0917
+    chosen = ["--codec", codec, *(["--codec-profile", profile] if profile else [])]
+    assert cli("render", folder / "proxy.mkv", "--path", folder / "path.npz", "-o", tmp_path, *chosen).code == 0
+    (file,) = tmp_path.iterdir()
+    assert (probe(file).video.profile, probe(file).video.pix_fmt) == (written, pix_fmt)
+    assert read_counts(file) == list(range(FRAMES))
+
+
+@pytest.mark.parametrize(
+    "words, expected",
+    [
+        ("--codec-profile lt", "--codec prores"),
+        ("--codec dnxhr --codec-profile lt", "hqx"),
+        ("--codec prores --codec-profile lt --pix-fmt yuv444p10le", "yuv422p10le"),
+        ("--codec dnxhr --scale 0.5", "256x120"),
+    ],
+)
+def test_a_profile_that_does_not_fit_is_refused(cli, folder, words, expected, tmp_path):
+    result = cli("run", folder / "proxy.mkv", "-o", tmp_path / "out.mov", *words.split())
+    assert result.code == 2 and expected in result.err
