@@ -248,6 +248,11 @@ def videos_in(folder: Path) -> list[Path]:
     return [file for file in named if not file.name.startswith(".") and not os.path.isdir(file)]
 
 
+def videos_below(root: Path, without: Path) -> list[Path]:
+    """Return the videos in a folder and below it, except those in the folder `without` and the results of batches."""
+    return [video for folder in _folders(root, without) for video in videos_in(folder)]
+
+
 def _folders(root: Path, without: Path) -> Iterator[Path]:
     """Yield a folder and all below it in order, except hidden ones and the results of batches."""
     for place, folders, names in os.walk(root):

@@ -17,6 +17,7 @@ from stabilize.cli.tune import Browser, Port, check_libraries, tune_batch
 from stabilize.errors import StabilizeError, UsageError
 from stabilize.notes import files as notes
 from stabilize.notes.escaping import clean
+from stabilize.notes.note import Note
 from stabilize.runtime.signals import Interrupted
 from stabilize.terminal.printing import complain, say, say_json
 from stabilize.terminal.progress import announce, bar_display, on_terminal, progress
@@ -29,10 +30,10 @@ if TYPE_CHECKING:
     from stabilize.batches.run import ClipProgress, Result
     from stabilize.settings.config import Config
 
-DEFAULT_FOLDER = "stabilized"
+DEFAULT_FOLDER, DEFAULT_HANDLES = "stabilized", "1"
 Sources = Annotated[
     list[Path] | None,
-    typer.Argument(metavar="SRC", help="Videos, folders (recursive) or clip lists (.csv)."),
+    typer.Argument(metavar="SRC", help="Videos, folders, clip lists (.csv), or a timeline (.otio, .edl, .xml)."),
 ]
 Folder = Annotated[
     Path | None,
@@ -58,6 +59,14 @@ Logs = Annotated[
     typer.Option(
         "--logs", metavar="FOLDER", help="Folder of gyro logs; each clip gets the log that matches its motion."
     ),
+]
+Handles = Annotated[
+    str | None,
+    typer.Option("--handles", metavar="TIME", help="Extra length at each cut of a timeline (default: 1 s)."),
+]
+Media = Annotated[
+    Path | None,
+    typer.Option("--media", metavar="FOLDER", help="Where to find the videos of a timeline."),
 ]
 Watch = Annotated[bool, typer.Option("--watch", help="Keep watching the folders and process new clips, until Ctrl-C.")]
 JoinAll = Annotated[
@@ -94,6 +103,8 @@ def batch(
     choices: Choices,
     output: Folder = None,
     logs: Logs = None,
+    handles: Handles = None,
+    media: Media = None,
     join: JoinAll = False,
     at_once: AtOnce = None,
     max_memory: MaxMemory = None,
@@ -112,6 +123,15 @@ def batch(
     memory_max_bytes = None if max_memory is None else round(max_memory * 1e9)
     limits = {"at_once": at_once, "memory_max_bytes": memory_max_bytes, "scheduler": scheduler}
     request = BatchRequest(sources, output, choices, logs, join)
+    from stabilize.batches.timelines.formats import is_timeline
+
+    if any(map(is_timeline, sources)):
+        if len(sources) > 1 or join or watch or tune:
+            raise UsageError("a timeline is a batch of its own: remove other inputs, --join, --watch and --tune")
+        _steady_timeline(request, handles or DEFAULT_HANDLES, media, quiet, as_json, **limits)
+        return
+    if handles is not None or media is not None:
+        raise UsageError("--handles and --media need a timeline (.otio, .edl or .xml): remove them")
     if tune:
         if watch or as_json:
             raise UsageError("--tune is interactive and cannot be used with --watch or --json; remove them")
@@ -128,6 +148,37 @@ def steady_clips(request: BatchRequest, quiet: bool, as_json: bool, **limits: An
     _steady(_job_finder(request, quiet or as_json)(), _folder(request.output), quiet, as_json, request.logs, **limits)
 
 
+def _steady_timeline(
+    request: BatchRequest, handles: str, media: Path | None, quiet: bool, as_json: bool, **limits: Any
+) -> None:
+    """Stabilise what a timeline uses, and write it relinked, also if some clips fail."""
+    from stabilize.batches.run import check_jobs
+    from stabilize.batches.timelines.relinking import plan_timeline, write_timeline
+    from stabilize.cli.summary import show_warnings
+    from stabilize.notes.note import notes_json
+
+    (file,), folder, warnings, finished = request.sources, _folder(request.output), list[Note](), set[Path]()
+
+    def note(warning: Note) -> None:
+        warnings.append(warning)
+        show_warnings([warning])
+
+    plan = plan_timeline(file, folder, _config_of(request.choices), handles=handles, media=media, note=note)
+    check_jobs(plan.jobs, folder, [file, request.choices.file], request.logs)
+    failure = None
+    try:
+        _steady(plan.jobs, folder, quiet, as_json, request.logs, on_finished=finished.add, **limits)
+    except BatchError as error:
+        failure = error
+    relinked = write_timeline(plan, finished)
+    if as_json:
+        say_json({"timeline": str(plan.target), "source": str(file), "relinked": relinked} | notes_json(warnings))
+    elif not quiet:
+        say(f"{plan.target}: {relinked} {'clip' if relinked == 1 else 'clips'} relinked to the results")
+    if failure is not None:
+        raise failure
+
+
 def watch_clips(request: BatchRequest, quiet: bool, as_json: bool, **limits: Any) -> None:
     """Steady the clips of folders as they arrive. Ends only by a signal."""
     from stabilize.batches.watch import arriving
@@ -139,9 +190,18 @@ def watch_clips(request: BatchRequest, quiet: bool, as_json: bool, **limits: Any
             complain(str(error))
 
 
+def _config_of(choices: Choices) -> Callable[[Path], Config]:
+    """Return the function that gives the settings for each clip."""
+    from stabilize.batches.jobs import per_clip, with_rate_of
+
+    given = [*choices.values.values(), choices.duration]
+    settings_of = per_clip(lambda open_clock: replace(choices, open_clock=open_clock).resolve(), given)
+    return lambda source: with_rate_of(source, settings_of(source))
+
+
 def _job_finder(request: BatchRequest, quiet: bool) -> Callable[[], list[Job]]:
     """Return a function that finds the clips and checks all files of the batch. It prints each note once."""
-    from stabilize.batches.jobs import collect_jobs, per_clip, with_rate_of
+    from stabilize.batches.jobs import collect_jobs
     from stabilize.batches.run import check_jobs
     from stabilize.cli.summary import announce_substitute, show_warnings
     from stabilize.files.images import is_pattern
@@ -153,12 +213,7 @@ def _job_finder(request: BatchRequest, quiet: bool) -> Callable[[], list[Job]]:
     note = cache(lambda message: show_warnings([message]))
     announce = cache(announce_substitute)
     chapter_pair = lru_cache(maxsize=1)(find_chapter_pair)  # --watch asks again every few seconds
-    choices = request.choices
-    given = [*choices.values.values(), choices.duration]
-    settings_of = per_clip(lambda open_clock: replace(choices, open_clock=open_clock).resolve(), given)
-
-    def config_of(source: Path) -> Config:
-        return with_rate_of(source, settings_of(source))
+    config_of = _config_of(request.choices)
 
     def find() -> list[Job]:
         jobs = collect_jobs(request.sources, folder, config_of, note=note, join=request.join)
@@ -215,7 +270,17 @@ def _folder(output: Path | None) -> Path:
     return output or Path(DEFAULT_FOLDER)
 
 
-def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Path | None, **limits: Any) -> None:
+def _steady(
+    jobs: list[Job],
+    output: Path,
+    quiet: bool,
+    as_json: bool,
+    logs: Path | None,
+    *,
+    on_finished: Callable[[Path], None] = lambda _: None,
+    **limits: Any,
+) -> None:
+    """Run the jobs and show their results. `on_finished` is called with each output that is up to date."""
     from stabilize.batches.run import PAGE
     from stabilize.batches.run import batch as run_batch
 
@@ -234,6 +299,8 @@ def _steady(jobs: list[Job], output: Path, quiet: bool, as_json: bool, logs: Pat
             refused += result.is_refused
             if result.status == "done" and not result.resumed:
                 timed.append(result)
+            if result.status != "failed":
+                on_finished(result.job.target)
             clip_done(result)
             _show(result, quiet, as_json)
     if shown:
@@ -318,14 +385,14 @@ def _progress(clips: int, shown: bool) -> Iterator[tuple[ClipProgress | None, Ca
         overall = display.add_task("clips", total=clips)
 
         def step(job: Job, stage: str, done: int, total: int) -> None:
-            if job.source not in bars:
-                bars[job.source] = display.add_task("")
+            if job.target not in bars:
+                bars[job.target] = display.add_task("")
             name = f"{clean(job.source.name)}: {stage}"
-            display.update(bars[job.source], description=name, completed=done, total=max(done, total) or None)
+            display.update(bars[job.target], description=name, completed=done, total=max(done, total) or None)
 
         def clip_done(result: Result) -> None:
             display.advance(overall)
-            if result.job.source in bars:
-                display.remove_task(bars.pop(result.job.source))
+            if result.job.target in bars:
+                display.remove_task(bars.pop(result.job.target))
 
         yield step, clip_done

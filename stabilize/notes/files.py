@@ -142,3 +142,14 @@ def other_weights(used: str, wanted: str, reason: str) -> Note:
     """The first choice of a network's weights could not be downloaded, but another checkpoint could."""
     text = f"this and later runs use the weights {used}, because {wanted} could not be downloaded ({reason})"
     return Note("other_weights", "warning", text, f"to try again, run `stabilize weights remove {used}`")
+
+
+def timeline_clip_left(name: str, reason: str) -> Note:
+    """A clip of a timeline is not stabilised, and keeps its media."""
+    return Note("timeline_clip_left", "warning", f"the clip {name or 'without a name'} is left as it is: {reason}")
+
+
+def timeline_losses(target: Path, lost: Sequence[str]) -> Note:
+    """The adapter of a timeline's format cannot write all that it has read."""
+    text = f"{target} will lack {' and '.join(lost)}"
+    return Note("timeline_losses", "warning", text, "take them from your own timeline, or export that as .otio")

@@ -109,7 +109,12 @@ def test_the_tutorial_runs_and_prints_what_it_shows(
 def test_a_how_to_page_runs(name: str, tmp_path: Path) -> None:
     """None of them needs a gyro log, so a few frames are enough."""
     if name == "guide/editors":
-        pytest.importorskip("opentimelineio")
+        otio = pytest.importorskip("opentimelineio")
+        used = otio.opentime.TimeRange(otio.opentime.RationalTime(1, 30), otio.opentime.RationalTime(4, 30))
+        clip = otio.schema.Clip("a.mp4", otio.schema.ExternalReference("card/a.mp4"), used)
+        timeline = otio.schema.Timeline("cut", [otio.schema.Track(children=[clip])])
+        for file in ("cut.otio", "cut.edl"):
+            otio.adapters.write_to_file(timeline, str(tmp_path / file))
     page = ROOT / "docs" / f"{name}.md"
     for clip in ("walk.mp4", "clip.mp4", "dive.mp4", "GX010123.MP4", "GX020123.MP4"):
         if clip in page.read_text(encoding="utf-8"):

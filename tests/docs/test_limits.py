@@ -47,6 +47,7 @@ LIMITS = [  # subject, quantity, unit, and the constant in the package `stabiliz
     ("LUT", "size of a 3-D table", "nodes per axis", "rendering.filters.cube.CUBE_NODES_MAX"),
     ("LUT", "line length", "characters", "rendering.filters.cube.LINE_CHARACTERS_MAX"),
     ("LUT", "consecutive blank or comment lines", "lines", "rendering.filters.cube.COMMENT_LINES_MAX"),
+    ("timeline", "file size", "MiB", "batches.timelines.formats.TIMELINE_BYTES_MAX"),
     ("batch list", "file size", "MiB", "batches.jobs.LIST_BYTES_MAX"),
     ("tuned settings of a batch", "file size", "MiB", "batches.tuned.BYTES_MAX"),
     ("request to `tune`", "body size", "MiB", "tuning.app.BODY_BYTES_MAX"),
