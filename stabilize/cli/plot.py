@@ -30,9 +30,10 @@ def plot(paths: Paths, output: Page = None, overwrite: Overwrite = False) -> Non
     from stabilize.charts.panels import IMAGE_SUFFIXES
     from stabilize.files.writing import check_files, write_bytes, write_text
     from stabilize.inspection.path_plot import path_image, path_page
+    from stabilize.pipeline.saved import load_solution
     from stabilize.storage.archive import is_of_kind
     from stabilize.storage.motion_file import MOTION, load_motion
-    from stabilize.storage.path_file import PATH, load_path
+    from stabilize.storage.path_file import PATH
     from stabilize.terminal.progress import progress
 
     target = output or paths[0].with_suffix(".html")
@@ -43,7 +44,8 @@ def plot(paths: Paths, output: Page = None, overwrite: Overwrite = False) -> Non
         if is_of_kind(file, MOTION):
             motions[file], _ = load_motion(file)
         elif is_of_kind(file, PATH) or file.lower().endswith(".npz") or not os.path.isfile(file):
-            solved[file], evidence[file], _ = load_path(file)  # also explains a damaged or missing file
+            solution = load_solution(file, None)  # also explains a damaged or missing file
+            solved[file], evidence[file] = solution.path, solution.evidence
         else:
             raise MotionError(
                 f"{file}: is not a path or motion file; for a video, save its motion with `stabilize analyze`, "

@@ -101,6 +101,10 @@ def run(
     """
     sources, silent = sources or [], quiet or as_json
     source = require_video(sources[0] if sources else None)
+    from stabilize.batches.timelines.formats import is_timeline
+
+    if is_timeline(source):
+        raise UsageError(f"{source}: is not a video; stabilise a timeline with `stabilize batch {quote(source)}`")
     chapters = find_chapters(sources, silent) if join else []
     warnings = search_warnings(sources, chapters, silent) if join else ()
     source, pictures = (chapters[0], None) if join else (source, find_sequence(sources))

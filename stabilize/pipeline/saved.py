@@ -14,11 +14,11 @@ from stabilize.storage import motion_file, path_file
 from stabilize.storage.archive import is_of_kind
 
 
-def save_motion(motion: Motion, file: PathLike, *, overwrite: bool = False) -> None:
+def save_motion(motion: Motion | PathLike, file: PathLike, *, overwrite: bool = False) -> None:
     """Save a motion in the format of `stabilize analyze`, which every later release reads.
 
     Args:
-        motion: The result of `analyse`.
+        motion: The result of `analyse`, or its file.
         file: The .npz file to write.
         overwrite: Whether an existing file may be replaced.
 
@@ -32,6 +32,7 @@ def save_motion(motion: Motion, file: PathLike, *, overwrite: bool = False) -> N
         path = stabilize.solve("walk_motion.npz", max_crop=0.1)
         ```
     """
+    motion = as_motion(motion)
     if not isinstance(motion, Motion):
         raise TypeError(f"motion must be the result of stabilize.analyse, not a {type(motion).__name__}")
     _check_not_video(file, motion.timeline)
@@ -55,13 +56,13 @@ def load_motion(file: PathLike) -> Motion:
     return motion_file.load_motion(file)[0]
 
 
-def save_path(path: SolvedPath, file: PathLike, *, overwrite: bool = False) -> None:
+def save_path(path: SolvedPath | PathLike, file: PathLike, *, overwrite: bool = False) -> None:
     """Save a path in the format of `stabilize solve`, which every later release reads.
 
     Unlike the command, it stores no prediction of the shake, because that needs the motion.
 
     Args:
-        path: The result of `solve` or `path_from_warps`.
+        path: The result of `solve` or `path_from_warps`, or its file.
         file: The .npz file to write.
         overwrite: Whether an existing file may be replaced.
 
@@ -75,6 +76,7 @@ def save_path(path: SolvedPath, file: PathLike, *, overwrite: bool = False) -> N
         print(stabilize.cropping_ratio("walk_path.npz"))
         ```
     """
+    path = as_path(path)
     if not isinstance(path, tuple(form.kind for form in path_file.PATH_FORMATS.values())):
         raise UsageError(f"a {type(path).__name__} cannot be saved: give a path of a built-in solver or of your warps")
     _check_not_video(file, path.timeline)
@@ -104,7 +106,7 @@ def load_solution(file: PathLike, source: Source | None) -> Solution:
         path, evidence, _ = path_file.load_path(file)
         return Solution(path, evidence, {})
     if source is None:
-        raise MotionError(f"{file}: holds warps without their video; pass them to stabilize.path_from_warps")
+        raise MotionError(f"{file}: holds warps without their video; make a path of them with path_from_warps")
     warps = load_warps(file, source)
     return Solution(warps, unassessed_evidence(warps), {})
 

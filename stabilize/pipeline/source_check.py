@@ -5,8 +5,9 @@ is refused, from the original of a proxy or a graded copy. It also shows whether
 """
 
 import logging
+from collections import Counter
 from dataclasses import replace
-from typing import cast
+from typing import Literal, cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,6 +20,7 @@ from stabilize.notes.messages import Message, Option
 from stabilize.notes.note import Note
 from stabilize.notes.rendering import path_of_other_file
 from stabilize.path.measure import SolvedPath, path_steps
+from stabilize.path.mesh import MeshPath
 from stabilize.path.shake import rms
 from stabilize.pipeline.analysis import measure
 from stabilize.pipeline.other_video import for_other_video, frame_count_notes
@@ -32,11 +34,13 @@ from stabilize.settings import MotionConfig
 from stabilize.settings.config import Config
 from stabilize.storage.motion_file import fingerprint
 from stabilize.video.decode.interlace_detection import with_saved_rate
+from stabilize.video.decode.packet_times import read_timestamps
 from stabilize.video.probe import MediaInfo
 from stabilize.video.span import WHOLE, Span
 
 logger = logging.getLogger(__name__)
 
+type Comparison = Literal["same", "shifted", "different", "still"]
 SOURCE_NOTE_KINDS = "other_source", "unmatched_frames"  # of the notes of `path_for_video`
 EXCERPTS, EXCERPT_FRAMES = 3, 24
 EXCERPT_FRAMES_MIN = 6  # fewer give too few accelerations to compare
@@ -75,31 +79,37 @@ def path_for_video[AnyPath: StablePath](
     notes = frame_count_notes(fitted, whole, config)
     if not check_source:
         return fitted, notes
-    agreements = _excerpts_agree(cast("SolvedPath", fitted), whole, config) if hasattr(fitted, "poses") else [False]
-    decided = [agrees for agrees in agreements if agrees is not None]
-    if decided and 2 * sum(decided) <= len(decided):
-        raise MotionError(
-            Message(
-                f"{info.path}: the path belongs to another video, or to frames that are out of step with these, "
-                "as the camera's motion does not match; analyse this file, or for a matte, render with ",
-                Option("--no-check-source", True),
-            )
-        )
-    return fitted, (path_of_other_file(info.path.name, is_confirmed=bool(decided)), *notes)
+    if isinstance(fitted, MeshPath) or not hasattr(fitted, "poses"):
+        problem = "was made for another file, and has no camera motion to compare with this one; if their frames agree"
+        raise _refusal(info, problem)
+    # A frame that only one of the videos has puts all later ones out of step.
+    found = _compare_excerpts(cast("SolvedPath", fitted), whole, config, with_end=bool(notes))
+    # Something else may fill the frame in one excerpt, which a gyro log or a longer analysis has seen through.
+    tolerated = 0 if notes else max(found["same"] - 1, 0)
+    if found["shifted"]:
+        raise _refusal(info, "is out of step with its frames; make the proxy again with every frame, or for a matte")
+    if found["different"] > tolerated:
+        raise _refusal(info, "belongs to another video, whose camera moved differently; analyse this, or for a matte")
+    return fitted, (path_of_other_file(info.path.name, is_confirmed=found["same"] > 0), *notes)
 
 
-def _excerpts_agree(path: SolvedPath, info: MediaInfo, config: Config) -> list[bool | None]:
-    """Compare the shakiest excerpt of each part of a path with the video. None means that neither shows any shake."""
+def _refusal(info: MediaInfo, problem: str) -> MotionError:
+    return MotionError(Message(f"{info.path}: the path {problem}, render with ", Option("--no-check-source", True)))
+
+
+def _compare_excerpts(path: SolvedPath, info: MediaInfo, config: Config, *, with_end: bool) -> Counter[Comparison]:
+    """Compare the shakiest excerpt of each part of a path with the video, and with `with_end` also its last frames."""
     analysis = with_saved_projection(Config(motion=EXCERPT_ANALYSIS, decode=config.decode), path.geometry)
     info, poses = inspect_video(info, analysis), path.poses()[0]
-    parts = np.array_split(np.arange(len(poses)), np.clip(len(poses) // EXCERPT_FRAMES, 1, EXCERPTS))
-    agreements: list[bool | None] = []
-    for part in parts:
-        frames = part[_shakiest(poses[part])]
-        measured = _measured_poses(info, path.timeline.pts[frames], analysis)
-        agreements.append(measured is not None and _is_same_shake(poses[frames], measured))
-    logger.info("whether the path's motion agrees with each excerpt of the video: %s", agreements)
-    return agreements
+    shared = np.flatnonzero(path.timeline.pts <= read_timestamps(info)[-1]) if with_end else np.arange(len(poses))
+    parts = np.array_split(shared, np.clip(len(shared) // EXCERPT_FRAMES, 1, EXCERPTS))
+    found = Counter[Comparison]()
+    for frames in [*(part[_shakiest(poses[part])] for part in parts), *[shared[-EXCERPT_FRAMES:]] * with_end]:
+        is_enough = len(frames) >= EXCERPT_FRAMES_MIN
+        measured = _measured_poses(info, path.timeline.pts[frames], analysis) if is_enough else None
+        found["different" if measured is None else _compare_shake(poses[frames], measured)] += 1
+    logger.info("the path's motion against that of excerpts of the video: %s", dict(found))
+    return found
 
 
 def _shakiest(poses: Complex) -> slice:
@@ -121,16 +131,16 @@ def _measured_poses(info: MediaInfo, pts: NDArray[np.int64], config: Config) -> 
     return path.poses()[0][np.isin(motion.timeline.pts, pts)] if np.isin(pts, motion.timeline.pts).all() else None
 
 
-def _is_same_shake(expected_poses: Complex, measured_poses: Complex) -> bool | None:
-    """Return whether two cameras shake alike and in step; None if they hardly shake."""
+def _compare_shake(expected_poses: Complex, measured_poses: Complex) -> Comparison:
+    """Return whether two cameras shake alike, and in step or a frame apart."""
     expected, measured = _accelerations(expected_poses), _accelerations(measured_poses)
-    if len(expected_poses) < EXCERPT_FRAMES_MIN:
-        return False
-    if max(map(rms, (expected, measured))) < STILL_UNITS:
-        return None
+    if max(rms(expected), rms(measured)) < STILL_UNITS:
+        return "still"
     in_step = _correlation(expected, measured)
-    out_of_step = max(_correlation(expected[1:], measured[:-1]), _correlation(expected[:-1], measured[1:]))
-    return in_step >= max(CORRELATION_MIN, out_of_step - LAG_TOLERANCE)
+    shifted = max(_correlation(expected[1:], measured[:-1]), _correlation(expected[:-1], measured[1:]))
+    if max(in_step, shifted) < CORRELATION_MIN:
+        return "different"
+    return "same" if in_step >= shifted - LAG_TOLERANCE else "shifted"
 
 
 def _accelerations(poses: Complex) -> Complex:

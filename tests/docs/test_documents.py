@@ -28,6 +28,7 @@ from tests.short_clips import CLIPS, write_small
 
 PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 NUMBER = re.compile(r"\d+(?:\.\d+)?")
+SMALLEST = 6, (128, 72)  # frames, and their size
 LIVE_PAGE = ROOT / "docs/guide/live.md"
 HOW_TO_PAGES = ["index", *(f"guide/{name}" for name in ("smoothing", "footage", "effects", "long-videos", "editors"))]
 
@@ -118,7 +119,8 @@ def test_a_how_to_page_runs(name: str, tmp_path: Path) -> None:
     page = ROOT / "docs" / f"{name}.md"
     for clip in ("walk.mp4", "clip.mp4", "dive.mp4", "GX010123.MP4", "GX020123.MP4"):
         if clip in page.read_text(encoding="utf-8"):
-            write_small("handheld", tmp_path / clip, 16 if name == "guide/effects" else 6, (128, 72))
+            frames, size = {"guide/effects": (16, (128, 72)), "guide/editors": (12, (256, 144))}.get(name, SMALLEST)
+            write_small("handheld", tmp_path / clip, frames, size)
     mask = np.zeros((72, 128), np.uint8)
     mask[:8, :24] = 255
     cv2.imwrite(str(tmp_path / "mask.png"), mask)

@@ -18,7 +18,7 @@ def shake_px(count, seed):
     return sum(waves)
 
 
-def write_counted(file, count, *, rate=NTSC, timecode="", seed=0, scale=1, first=0, pts=None):
+def write_counted(file, count, *, rate=NTSC, timecode="", seed=0, scale=1, first=0, pts=None, dropped=None):
     """Write the frames `first` to `first + count` of a scene in which a row of lamps counts them in binary."""
     width, height = SIZE
     texture = np.random.default_rng(seed).uniform(70, 190, (height // 5, width // 5))
@@ -28,13 +28,14 @@ def write_counted(file, count, *, rate=NTSC, timecode="", seed=0, scale=1, first
         stream = container.add_stream("libx264", rate, options, width=scale * width, height=scale * height)
         if timecode:
             stream.metadata["timecode"] = timecode
-        for number, (x, y) in list(enumerate(shake_px(first + count, seed)))[first:]:
+        shown = [one for one in enumerate(shake_px(first + count, seed)) if first <= one[0] != dropped]
+        for index, (number, (x, y)) in enumerate(shown):
             for bit, (column, row) in enumerate(_lamps()):
                 scene[row - 9 : row + 9, column - 9 : column + 9] = 160 if number >> bit & 1 else 100
             placement = scale * np.array([[1, 0, x], [0, 1, y]])
             image = cv2.warpAffine(scene, placement, (scale * width, scale * height), borderMode=cv2.BORDER_REFLECT)
             frame = av.VideoFrame.from_ndarray(image, format="gray")
-            frame.pts = number - first if pts is None else pts[number]
+            frame.pts = index if pts is None else pts[number]
             container.mux(stream.encode(frame))
         container.mux(stream.encode())
     return file

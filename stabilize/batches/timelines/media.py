@@ -9,6 +9,7 @@ from fractions import Fraction
 from functools import cache
 from pathlib import Path, PureWindowsPath
 from typing import Any
+from urllib.parse import unquote
 
 from stabilize.batches.timelines.formats import EDL, RETIMED_MARK, XML, Edit
 from stabilize.errors import InputError, UsageError
@@ -80,24 +81,32 @@ class MediaFinder:
         if any(info.container.startswith("image2") or info.container.endswith("_pipe") for info in videos):
             raise UnusableClipError("it is a still image")
         uses = [use for info in videos for use in _uses(clip, info, edit) if _fits(use)]
+        if (linked := _linked_file(clip, edit)) is None or not os.path.isfile(linked):
+            uses = [use for use in uses if _has_timecode_of(use, edit)]  # cameras give the same names on every card
         if len(files := dict.fromkeys(str(use.info.path) for use in uses)) > 1:
             raise UnusableClipError(f"it may be any of {', '.join(files)}")
         if not uses:
-            raise UnusableClipError(f"its source times lie outside {videos[0].path}")
+            raise UnusableClipError(f"its source timecodes are not those of {videos[0].path}")
         return uses[0]
 
 
 def _linked_file(clip: Any, edit: Edit) -> Path | None:
     """Return the path in a clip's reference, if it has one."""
-    from opentimelineio.url_utils import filepath_from_url
-
     if not (url := getattr(clip.media_reference, "target_url", "")):
         return None
-    path = filepath_from_url(url) if url.startswith("file:") else url
+    path = local_path(url, edit)
     # The EDL adapter gives the clip after a dissolve the path of the one before it.
     follows_transition = hasattr(clip.parent().neighbors_of(clip)[0], "transition_type")
     is_of_other_clip = follows_transition and PureWindowsPath(path).stem != PureWindowsPath(clip.name).stem
-    return None if edit.adapter == EDL and is_of_other_clip else edit.file.parent / path
+    return None if edit.adapter == EDL and is_of_other_clip else path
+
+
+def local_path(url: str, edit: Edit) -> Path:
+    """Return the file that a reference names, by a file URL or by a path that may be relative or percent-encoded."""
+    from opentimelineio.url_utils import filepath_from_url
+
+    path = edit.file.absolute().parent / (filepath_from_url(url) if url.startswith("file:") else url)
+    return path if url.startswith("file:") or os.path.exists(path) else edit.file.absolute().parent / unquote(url)
 
 
 def _is_retimed(clip: Any) -> bool:
@@ -154,6 +163,12 @@ def _frames_to_label(start: float, clock: FrameClock, ratio: Fraction, edit: Edi
 def _fits(use: Use) -> bool:
     """Return whether the video has the frames. Editors round its length up, so the last one may be missing."""
     return 0 <= use.frames.start < use.frame_count and use.frames.stop <= use.frame_count + 1
+
+
+def _has_timecode_of(use: Use, edit: Edit) -> bool:
+    """Return whether a video begins with the timecode that the timeline states for it, if both have one."""
+    timecode = timecode_frames(use.info.timecode, round(use.clock.rate))
+    return edit.adapter == EDL or not (timecode and use.origin) or abs(use.origin * use.rate_ratio - timecode) < 1
 
 
 def _frame_count(info: MediaInfo, clock: FrameClock) -> int:

@@ -6,14 +6,15 @@ from collections.abc import Collection, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import count
-from pathlib import Path
+from pathlib import Path, PureWindowsPath
 from typing import Any
+from urllib.parse import urlparse
 
 from stabilize.batches.jobs import ConfigOf, Job, NoteCallback, videos_below, videos_in, with_tuned
 from stabilize.batches.receipts import matches_receipt, write_receipt
 from stabilize.batches.timelines import formats
 from stabilize.batches.timelines.formats import EDL, XML, Edit
-from stabilize.batches.timelines.media import MediaFinder, UnusableClipError, Use
+from stabilize.batches.timelines.media import MediaFinder, UnusableClipError, Use, local_path
 from stabilize.errors import InputError, UsageError, file_errors
 from stabilize.files import check_files, write_text
 from stabilize.notes import files as notes
@@ -21,6 +22,7 @@ from stabilize.notes.messages import Message, Option
 from stabilize.pipeline.clocks import even_clock
 from stabilize.pipeline.source import with_frame_count_kept
 from stabilize.settings import PartConfig
+from stabilize.settings.config import Config
 from stabilize.settings.options.times import seconds_of
 from stabilize.settings.schema import SettingError
 from stabilize.video.encode.containers import output_suffix
@@ -84,8 +86,6 @@ def plan_timeline(
         raise InputError(Message(f"{file}: none of its clips can be stabilised; ", advice))
     excerpts, taken = _merge(uses, handles), set[str]()
     jobs = with_tuned([_job(excerpt, folder, config_of, taken) for excerpt in excerpts], folder)
-    if any(job.config.render.has_own_times for job in jobs):
-        raise UsageError(f"{file}: a timeline needs the speed and frame rate of its media; retime it in the editor")
     target, overwrite = folder / file.name, jobs[0].config.encode.overwrite
     if os.path.lexists(target):
         with file_errors():
@@ -101,6 +101,10 @@ def write_timeline(plan: TimelinePlan, finished: Collection[Path]) -> int:
     It changes the plan's timeline. Raises InputError, OutputError.
     """
     relinked = 0
+    for reference in (clip.media_reference for clip in plan.edit.timeline.find_clips()):
+        url = getattr(reference, "target_url", "")
+        if url and not urlparse(url).scheme and not PureWindowsPath(url).root:  # relative to the old timeline
+            reference.target_url = str(local_path(url, plan.edit))
     for job, excerpt in zip(plan.jobs, plan.excerpts, strict=True):
         for use in excerpt.uses if job.target in finished else ():
             _relink(use, excerpt.frames, job.target.absolute(), plan.edit.adapter)
@@ -177,12 +181,22 @@ def _job(excerpt: Excerpt, folder: Path, config_of: ConfigOf, taken: set[str]) -
     source = use.info.path
     start_s = use.clock.frame_time_s(frames.start) if frames.start else 0.0
     end_s = use.clock.frame_time_s(frames.stop) if frames.stop < use.frame_count else None
-    config = replace(with_frame_count_kept(config_of(source)), part=PartConfig(start_s, end_s))
+    config = replace(_checked(config_of(source)), part=PartConfig(start_s, end_s))
     stem = f"{source.stem}_{frames.start}-{frames.stop - 1}"
     stems = (stem if number == 1 else f"{stem}_{number}" for number in count(1))
     free = next(one for one in stems if one.casefold() not in taken)
     taken.add(free.casefold())
     return Job(source, folder / f"{free}{output_suffix(source, config.encode.named_codec)}", config)
+
+
+def _checked(config: Config) -> Config:
+    """Return settings that keep one frame for each frame. Raises UsageError for those that a timeline rules out."""
+    if config.render.has_own_times or config.decode.deinterlace == "field":
+        raise UsageError("a timeline needs the speed and frame rate of its media; retime it in the editor")
+    if config.part != PartConfig() or config.path.lock_at_s is not None or config.motion.subject is not None:
+        options = Option("--lock-at"), ", ", Option("--subject")
+        raise UsageError(Message("a timeline has several ranges, so ", *options, " and a time range need `run`"))
+    return with_frame_count_kept(config)
 
 
 def _relink(use: Use, frames: range, result: Path, adapter: str) -> None:

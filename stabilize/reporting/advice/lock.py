@@ -16,6 +16,7 @@ from stabilize.notes.path import MAX_CROP_MOST, round_up_limit
 from stabilize.path.crop_solver.chosen_view import chosen_frame, largest_upright_view
 from stabilize.path.crop_solver.tripod import largest_still_view
 from stabilize.path.diagnose import shown_steps, without_intended_motion
+from stabilize.path.fading import warp_weights
 from stabilize.path.measure import SolvedPath, path_steps
 from stabilize.path.parameters import DiagnosisParameters, PathParameters
 from stabilize.path.residual import scene_drift
@@ -41,7 +42,10 @@ def lock_warnings(motion: Motion, path: SolvedPath, config: PathConfig, paramete
             yield notes.lock_interrupted(timeline.ranges_s(beyond))
     is_framed = config.lock_at_s is None and (config.center or config.aspect)
     if motion.subject is None or not (config.steady == "subject" or is_framed):
-        yield from _unlocked(motion, path, shots, config, parameters)
+        is_stabilised = warp_weights(config, timeline.time_s) == 1
+        runs = ((shot.start, run) for shot in shots for run in true_runs(is_stabilised[shot]))
+        parts = [slice(first + run.start, first + run.stop) for first, run in runs]
+        yield from _unlocked(motion, path, parts, config, parameters)
 
 
 def _beyond_gaps(motion: Motion, shot: slice, frame: int) -> list[slice]:

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 
 import stabilize
+from stabilize.errors import MotionError
 from stabilize.video.probe import probe
 from tests.stabilize.counted_clip import read_counts, write_counted
 
@@ -50,6 +51,13 @@ def test_frames_that_do_not_correspond_are_refused(cli, folder, change, tmp_path
     for command, output in (("render", "out.mov"), ("handover", "out.csv")):
         assert cli(command, other, "--path", folder / "path.npz", "-o", tmp_path / output).code == 5
     assert list(tmp_path.iterdir()) == [other]
+
+
+@pytest.mark.slow
+def test_a_proxy_that_has_lost_a_late_frame_is_refused(tmp_path):
+    path = stabilize.solve(stabilize.analyse(write_counted(tmp_path / "proxy.mov", 100, dropped=72)))
+    with pytest.raises(MotionError):
+        stabilize.render(write_counted(tmp_path / "original.mov", 100, scale=2), path, tmp_path / "out.mov")
 
 
 @pytest.mark.slow_after_first

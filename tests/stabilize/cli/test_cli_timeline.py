@@ -159,11 +159,27 @@ def test_a_video_with_twice_the_rate_of_the_timeline(cli, tmp_path):
     assert read_counts(media_of(relinked))[round(relinked.source_range.start_time.value_rescaled_to(50))] == 20
 
 
+@pytest.mark.slow
+def test_the_timecode_tells_namesakes_apart_and_relative_paths_keep_working(cli, tmp_path):
+    for card, timecode in (("A", "01:00:00;00"), ("B", "02:00:00;00")):
+        (tmp_path / card).mkdir()
+        write_counted(tmp_path / card / "C0001.mov", 12, timecode=timecode, first=100 * (card == "B"))
+    moved, disabled = clip_of(tmp_path / "B" / "C0001.mov", 2, 8), clip_of(tmp_path / "A" / "C0001.mov", 2, 8)
+    moved.media_reference.target_url, disabled.media_reference.target_url = "/gone/C0001.mov", "A/C0001.mov"
+    disabled.enabled = False
+    file = write_timeline(tmp_path / "cut.otio", moved, disabled)
+    assert cli("batch", file, "-o", tmp_path / "wrong", "--media", tmp_path / "A").code == 3
+    assert cli("batch", file, "-o", tmp_path / "out", "--media", tmp_path, *QUICK).code == 0
+    assert shown_counts(read_timeline(tmp_path / "out" / "cut.otio")) == [*range(102, 110), *range(2, 10)]
+
+
 @pytest.mark.parametrize(
     "name, text, words, code, expected",
     [
         ("cut.edl", DROP_FRAME_EDL, "", 3, "--media"),
         ("cut.edl", DROP_FRAME_EDL, "--media CARD --slow 2", 2, "retime"),
+        ("cut.edl", DROP_FRAME_EDL, "--media CARD --deinterlace field", 2, "frame rate"),
+        ("cut.edl", DROP_FRAME_EDL, "--media CARD --lock-at 1", 2, "`run`"),
         ("cut.edl", DROP_FRAME_EDL, "--media CARD --handles 2x", 2, "60f"),
         ("cut.edl", DROP_FRAME_EDL, "--media CARD -o . -y", 2, "input"),
         ("cut.edl", "no event", "", 3, "cannot be read"),

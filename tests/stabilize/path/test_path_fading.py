@@ -75,3 +75,9 @@ def test_the_part_is_as_steady_as_in_a_run_on_it_alone(name):
     whole, alone = motion_of(CLIPS / f"{name}.mp4"), stabilize.analyse(CLIPS / f"{name}.mp4", start=2.5, end=5)
     keyed = stabilize.solve(whole, strength="2:0,2.5:1,5:1,5.5:0")
     assert shake(whole, keyed, slice(75, 149)) < 1.2 * shake(alone, stabilize.solve(alone), slice(None))
+
+
+@pytest.mark.slow
+def test_the_easing_zoom_is_no_failed_lock(handheld, tmp_path):
+    report = stabilize.stabilize_video(handheld, tmp_path / "locked.mp4", strength=PART, tripod=True)
+    assert not report.warnings
