@@ -41,8 +41,7 @@ class FrameClock:
         """Return the time of a timecode, or of a frame number that counts from `origin_s`. Raises UsageError."""
         if text.endswith("f"):
             return self.end_s(text, origin_s)
-        frames_per_day = self._count(self._label(f"23:59:59:{round(self.rate) - 1:02}", text)) + 1
-        frames = (self._count(self._label(text, text)) - self._count(self.timecode or MIDNIGHT)) % frames_per_day
+        frames = self.frames_before(text)
         if self.first_s + (frames - 0.5) / self.rate > self.duration_s:
             first = self.timecode or self._label(MIDNIGHT, text)
             end = shift_timecode(first, round((self.duration_s - self.first_s) * self.rate), round(self.rate))
@@ -52,7 +51,7 @@ class FrameClock:
 
     def end_s(self, length: str, start_s: float) -> float:
         """Return the time of the frame that follows a length, given in frames or as a timecode. Raises UsageError."""
-        frames = self.frames_in(length)
+        frames = self._frames_in(length)
         window_s = float(frames / self.rate) + NEARBY_S
         times_s = self.times_s(start_s - ROUNDING_S, start_s + window_s)
         if len(times_s) <= frames:  # the frame rate varies, or the clip ends
@@ -62,7 +61,12 @@ class FrameClock:
         last_s = times_s[-1] if len(times_s) else start_s
         return float(last_s + (frames - len(times_s) + 1) / self.rate)
 
-    def frames_in(self, length: str) -> int:
+    def frames_before(self, timecode: str) -> int:
+        """Return the number of frames from the clip's first to a timecode, also past midnight. Raises UsageError."""
+        frames_per_day = self._count(self._label(f"23:59:59:{round(self.rate) - 1:02}", timecode)) + 1
+        return (self._frames_in(timecode) - self._count(self.timecode or MIDNIGHT)) % frames_per_day
+
+    def _frames_in(self, length: str) -> int:
         """Return the number of frames in a length such as 60f or 00:00:02:00. Raises UsageError."""
         return int(length[:-1]) if length.endswith("f") else self._count(self._label(length, length))
 

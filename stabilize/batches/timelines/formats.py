@@ -23,6 +23,14 @@ RETIMED_MARK = "RETIMED BY "  # of the comment in which an EDL's M2 line passes 
 _EVENT = re.compile(r"^[ \t]*\d.*$", re.MULTILINE)
 _SEPARATOR = re.compile(r"(?<=\d\d)[:;.,](?=\d\d(\s|$))")  # the last one of a timecode
 
+_DROPPED_LABEL = re.compile(r"\d\d:\d[1-9]:00[:;.,]0[01](\s|$)")
+_TRANSITION = re.compile(
+    r"^(?P<number>\d+)(?P<outgoing>\s+(?P<reel>\S+)\s+\S+\s+C\s+(?P<start>\S+)\s+(?P<end>\S+).*\n)"
+    r"(?P=number)\s.*\n(?P<comments>(?:(?!\d).*\n)*)",
+    re.MULTILINE,
+)
+OUTGOING_EVENT = "999999"  # the number of an event that is added for the outgoing side of a transition
+
 
 @dataclass(frozen=True, slots=True)
 class Edit:
@@ -65,9 +73,10 @@ def read_edit(file: Path) -> Edit:
 
 def at_rate(edit: Edit, rate: int) -> Edit:
     """Read an EDL again at the nominal frame rate of its media, which it does not state. Raises InputError."""
-    mode = re.search(r"^\s*FCM:\s*(NON)?", edit.text, re.MULTILINE)
-    has_semicolons = any(";" in event for event in _EVENT.findall(edit.text))
-    is_drop_frame = rate % 30 == 0 and (has_semicolons or (mode is not None and not mode[1]))
+    modes, events = set(re.findall(r"(?m)^\s*FCM:\s*(NON|DROP)", edit.text)), "\n".join(_EVENT.findall(edit.text))
+    is_drop_frame = rate % 30 == 0 and (";" in events or "DROP" in modes)
+    if is_drop_frame and (len(modes) > 1 or _DROPPED_LABEL.search(events)):
+        raise InputError(f"{edit.file}: mixes drop-frame and non-drop timecode; export the timeline as .otio or XML")
     # The library infers drop-frame from the rate, so any other timecode is counted at the nominal one.
     return _parsed(replace(edit, is_drop_frame=is_drop_frame), rate * 1000 / 1001 if is_drop_frame else rate)
 
@@ -81,12 +90,21 @@ def _parsed(edit: Edit, edl_rate: float, **edl_options: bool) -> Edit:
         separator = ";" if edit.is_drop_frame else ":"
         text = _EVENT.sub(lambda event: _SEPARATOR.sub(separator, event[0]), text)
         text = re.sub(r"(?m)^M2\s.*$", lambda m2: f"{m2[0].replace(';', ':')}\n* {RETIMED_MARK}{m2[0]}", text)
+        text = _TRANSITION.sub(_with_outgoing_event, f"{text}\n")
         options = {"rate": edl_rate, **edl_options}
     with _library_errors(edit, "cannot be read as a timeline"):
         timeline = adapters.read_from_string(text, edit.adapter, **options)
     if not isinstance(timeline, schema.Timeline):
         raise InputError(f"{edit.file}: does not hold exactly one timeline; export one sequence")
     return replace(edit, timeline=timeline)
+
+
+def _with_outgoing_event(event: re.Match[str]) -> str:
+    """Repeat the first line of a transition as an event, because the adapter takes it for the end of the last one."""
+    if event["start"] == event["end"] and event["reel"] not in ("BL", "BLACK"):
+        return event[0]
+    names = re.findall(r"(?m)^\*\s*FROM .*\n", event["comments"])
+    return "".join([OUTGOING_EVENT, event["outgoing"], *names, event[0]])
 
 
 def edit_text(edit: Edit) -> str:
@@ -109,9 +127,11 @@ def _edl_text(edit: Edit, timeline: Any) -> str:
     for clip in timeline.find_clips():
         clip.metadata.setdefault(EDL, {}).setdefault("reel", "AX")
         for effect in clip.effects:
-            if type(effect) is schema.LinearTimeWarp and effect.time_scalar:
-                effect.time_scalar = 1 / abs(effect.time_scalar)  # the adapter divides by it for the source's end
+            if type(effect) is schema.LinearTimeWarp:  # The adapter divides by the speed for the source's end.
+                effect.time_scalar = 1 / abs(effect.time_scalar) if effect.time_scalar else clip.duration().value
     text = re.sub(r"(?m)^M2\s.*\n", "", adapters.write_to_string(timeline, EDL)).replace(f"* {RETIMED_MARK}", "")
+    # A black event without length was only added for the fade that follows it.
+    text = re.sub(r"(?m)^(\d+) +BL\w* +V +C +(\S+) \2 .*\n(\*.*\n)*(?!\1 )", "", text)
     mode = f"FCM: {'DROP' if edit.is_drop_frame else 'NON-DROP'} FRAME\n"
     return re.sub(r"\A(TITLE:.*\n)?", lambda title: title[0] + mode, text)
 

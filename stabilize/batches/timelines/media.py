@@ -138,7 +138,7 @@ def _uses(clip: Any, info: MediaInfo, edit: Edit) -> Iterator[Use]:
     ratio = Fraction(1) if round(clock.rate) == round(clip_rate) else clock.rate / exact_rate(clip_rate)
     start, timecode = shown.start_time.value, timecode_frames(info.timecode, round(clock.rate))
     if edit.adapter == EDL:
-        origins = [start - _frames_to_label(start, clock, ratio, edit) + timecode]
+        origins = [start - _frames_to_label(start, clock, ratio, edit)]
     elif available is not None:
         origins = [available.start_time.value_rescaled_to(clip_rate)]
     else:
@@ -150,12 +150,12 @@ def _uses(clip: Any, info: MediaInfo, edit: Edit) -> Iterator[Use]:
 
 
 def _frames_to_label(start: float, clock: FrameClock, ratio: Fraction, edit: Edit) -> int:
-    """Count an EDL's source timecode as the video does, which may differ from it in dropping frames."""
+    """Return the video's frame with an EDL's source timecode. The two may differ in dropping frames."""
     if ratio != 1:
         raise UnusableClipError(f"it has {float(clock.rate):.5g} fps, and an EDL can have only one frame rate")
     label = shift_timecode("00:00:00;00" if edit.is_drop_frame else "00:00:00:00", round(start), round(clock.rate))
     try:
-        return clock.frames_in(label)
+        return clock.frames_before(label)
     except UsageError as error:
         raise UnusableClipError(f"its media has no timecode {label}") from error
 

@@ -210,12 +210,11 @@ def _relink(use: Use, frames: range, result: Path, adapter: str) -> None:
     clip, old, nominal_rate = use.clip, use.clip.media_reference, round(use.clock.rate)
     source_range = clip.trimmed_range()
     clip_rate = source_range.start_time.rate
-    timecode = timecode_frames(probe(result).timecode, nominal_rate)
-    new_origin = float(timecode / use.rate_ratio)
-    if adapter == EDL:  # It may count dropped frames in another way than the video.
-        new_origin += use.origin - timecode_frames(use.info.timecode, nominal_rate)
-    skipped = float(frames.start / use.rate_ratio)
-    shift = opentime.RationalTime(new_origin - use.origin - skipped, clip_rate)
+    result_timecode = probe(result).timecode
+    timecode, skipped = timecode_frames(result_timecode, nominal_rate), float(frames.start / use.rate_ratio)
+    keeps_labels = adapter == EDL and result_timecode  # which an EDL may count in another way than the video
+    shift_frames = 0.0 if keeps_labels else timecode / use.rate_ratio - use.origin - skipped
+    shift = opentime.RationalTime(shift_frames, clip_rate)
     clip.source_range = opentime.TimeRange(source_range.start_time + shift, source_range.duration)
     # Final Cut counts the times of markers and keyframes from the first frame of the file.
     marker_shift = opentime.RationalTime(-skipped, clip_rate) if adapter == XML else shift

@@ -129,6 +129,22 @@ FCM: NON-DROP FRAME
 
 
 @pytest.mark.slow
+def test_an_edl_keeps_its_fades_from_black_and_its_freeze_frame_past_midnight(cli, tmp_path):
+    write_counted(tmp_path / "late.mov", 60, rate=25, timecode="23:59:59:00")
+    events = """001  BL       V     C        00:00:00:00 00:00:00:00 01:00:00:00 01:00:00:00
+001  late     V     D    005 23:59:59:05 23:59:59:15 01:00:00:00 01:00:00:10
+002  BL       V     C        00:00:00:00 00:00:00:00 01:00:00:20 01:00:00:20
+002  late     V     D    005 00:00:00:05 00:00:00:15 01:00:00:20 01:00:01:05
+003  late     V     C        00:00:01:00 00:00:01:01 01:00:01:05 01:00:01:15
+M2   late           000.0                00:00:01:00"""
+    (tmp_path / "cut.edl").write_text(events)
+    assert cli("batch", tmp_path / "cut.edl", "-o", tmp_path / "out", "--handles", "0", *QUICK).code == 0
+    assert sorted(read_counts(file) for file in (tmp_path / "out").glob("*.mov")) == [[*range(5, 15)], [*range(30, 40)]]
+    written = (line for line in (tmp_path / "out" / "cut.edl").read_text().splitlines() if line[0] in "0M")
+    assert [line.split()[1:] for line in written] == [line.split()[1:] for line in events.splitlines()]
+
+
+@pytest.mark.slow
 def test_other_clips_stay_and_are_named_and_a_second_run_keeps_the_results(cli, card, tmp_path):
     take, out = card / "take.mov", tmp_path / "steady"
     slow, nested = clip_of(take, 0, 5), otio.schema.Stack("nest", [clip_of(take, 0, 5)])
@@ -182,6 +198,7 @@ def test_the_timecode_tells_namesakes_apart_and_relative_paths_keep_working(cli,
         ("cut.edl", DROP_FRAME_EDL, "--media CARD --lock-at 1", 2, "`run`"),
         ("cut.edl", DROP_FRAME_EDL, "--media CARD --handles 2x", 2, "60f"),
         ("cut.edl", DROP_FRAME_EDL, "--media CARD -o . -y", 2, "input"),
+        ("cut.edl", DROP_FRAME_EDL.replace("002", "FCM: NON-DROP FRAME\n002"), "--media CARD", 3, "mixes"),
         ("cut.edl", "no event", "", 3, "cannot be read"),
         ("cut.xml", "<xmeml/>", "", 3, "cannot be read"),
         ("cut.otio", "[]", "", 3, "one timeline"),
