@@ -91,6 +91,8 @@ def handover(
     with progress(not (quiet or as_json)) as step:
         saved_motion = None if motion is None else saved.motion_of(motion, info, config, step)
         solution = None if path is None else saved.solution_for(path, info, config)[0]
+        if solution is not None and not info.span.contains_each(solution.path.timeline.pts).all():
+            raise UsageError("a saved path is exported whole: remove --start and --end, or analyse only that part")
         footage = Footage(info, config, gyro, saved_motion, None if solution is None else solution.path, step)
         loaded_notes = as_notes(solution.evidence.notes if solution else ())
         footage.notes += tuple(note for note in loaded_notes if note.kind in SOURCE_NOTE_KINDS)

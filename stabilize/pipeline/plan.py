@@ -4,7 +4,7 @@ import os
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, get_args
 
 from stabilize.core import StablePath
 from stabilize.errors import UsageError, file_errors
@@ -24,6 +24,7 @@ from stabilize.rendering.warp.size import planned_size, planned_source_region, p
 from stabilize.settings import Border
 from stabilize.settings.config import Config
 from stabilize.settings.overrides import with_overwrite
+from stabilize.settings.values import Matrix
 from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
 from stabilize.video.decode.active_area import check_area
 from stabilize.video.decode.interlace_detection import with_saved_rate
@@ -88,6 +89,7 @@ def plan_run(source: Source, config: Config | None, request: RunRequest, saved: 
     whole = source if isinstance(source, MediaInfo) and request.purpose == "live" else inspect_video(source, config)
     whole = whole if saved is None else with_saved_rate(whole, config.decode, saved.timeline)
     info = replace(part_of(whole, config.part), is_previewed=request.replaces_preview, is_for_showing=request.preview)
+    config = _with_encodable_matrix(config, info)
     video, path, render = info.video, config.path, config.render
     if not config.motion.flat:
         check_projection(info)
@@ -112,6 +114,14 @@ def plan_run(source: Source, config: Config | None, request: RunRequest, saved: 
     # A saved path decides the size itself, and no analysis delays the renderer's own check.
     is_filtered = render.has_filters and saved is None and request.purpose not in ("handover", "inverse")
     return _with_filters(plan) if is_filtered else plan
+
+
+def _with_encodable_matrix(config: Config, info: MediaInfo) -> Config:
+    """Convert YCbCr to BT.709 for DNxHR, because FFmpeg's encoder states that matrix in every frame."""
+    is_other = info.video.colour.matrix_name in get_args(Matrix) and info.video.colour.matrix_name != "bt709"
+    if config.encode.codec == "dnxhr" and is_other and config.render.colorspace is None:
+        return replace(config, render=replace(config.render, colorspace="bt709"))
+    return config
 
 
 def _with_filters(plan: RunPlan) -> RunPlan:

@@ -6,12 +6,13 @@ from stabilize.core import Motion, StablePath, Timeline
 from stabilize.errors import MotionError, UsageError
 from stabilize.files.reading import PathLike
 from stabilize.path.measure import SolvedPath
-from stabilize.pipeline.own_warps import holds_warps, load_warps
+from stabilize.pipeline.own_warps import ARRAYS, load_warps
 from stabilize.pipeline.source import Source
 from stabilize.reporting.evidence import unassessed_evidence
 from stabilize.reporting.solution import Solution
+from stabilize.settings.options.advice import keyword_advice
 from stabilize.storage import motion_file, path_file
-from stabilize.storage.archive import is_of_kind
+from stabilize.storage.archive import array_names, is_of_kind
 
 
 def save_motion(motion: Motion | PathLike, file: PathLike, *, overwrite: bool = False) -> None:
@@ -36,7 +37,8 @@ def save_motion(motion: Motion | PathLike, file: PathLike, *, overwrite: bool = 
     if not isinstance(motion, Motion):
         raise TypeError(f"motion must be the result of stabilize.analyse, not a {type(motion).__name__}")
     _check_not_video(file, motion.timeline)
-    motion_file.save_motion(motion, file, motion.timeline.source, overwrite=overwrite)
+    with keyword_advice():
+        motion_file.save_motion(motion, file, motion.timeline.source, overwrite=overwrite)
 
 
 def load_motion(file: PathLike) -> Motion:
@@ -80,7 +82,8 @@ def save_path(path: SolvedPath | PathLike, file: PathLike, *, overwrite: bool = 
     if not isinstance(path, tuple(form.kind for form in path_file.PATH_FORMATS.values())):
         raise UsageError(f"a {type(path).__name__} cannot be saved: give a path of a built-in solver or of your warps")
     _check_not_video(file, path.timeline)
-    path_file.save_path(path, unassessed_evidence(path), file, path.timeline.source, overwrite=overwrite)
+    with keyword_advice():
+        path_file.save_path(path, unassessed_evidence(path), file, path.timeline.source, overwrite=overwrite)
 
 
 def load_path(file: PathLike) -> SolvedPath:
@@ -102,7 +105,10 @@ def load_solution(file: PathLike, source: Source | None) -> Solution:
     """Load a path with its evidence, or make one from a file of warps for a video. Raises MotionError."""
     if is_of_kind(file, motion_file.MOTION):
         raise MotionError(f"{file}: is not a path file but a motion file, which has to be solved first")
-    if not holds_warps(file):
+    names = array_names(file)
+    if names and names.isdisjoint({"header", *ARRAYS}):
+        raise MotionError(f"{file}: is not a path file; name an array of your own warps {' or '.join(ARRAYS)}")
+    if names.isdisjoint(ARRAYS):
         path, evidence, _ = path_file.load_path(file)
         return Solution(path, evidence, {})
     if source is None:
@@ -118,6 +124,8 @@ def as_motion(motion: Motion | PathLike) -> Motion:
 
 def as_path[AnyPath: StablePath](path: AnyPath | PathLike, source: Source | None = None) -> AnyPath | SolvedPath:
     """Return a path, or the one in a file. Raises MotionError."""
+    if isinstance(path, Motion):
+        raise TypeError("a path is needed, and not a motion: pass the motion to stabilize.solve first")
     return load_solution(path, source).path if isinstance(path, str | os.PathLike) else path
 
 

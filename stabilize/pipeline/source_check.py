@@ -45,7 +45,7 @@ SOURCE_NOTE_KINDS = "other_source", "unmatched_frames"  # of the notes of `path_
 EXCERPTS, EXCERPT_FRAMES = 3, 24
 EXCERPT_FRAMES_MIN = 6  # fewer give too few accelerations to compare
 EXCERPT_ANALYSIS = MotionConfig(long_side=320, mesh=False)
-CORRELATION_MIN = 0.8  # of the camera's accelerations
+CORRELATION_MIN = 0.6  # of the camera's accelerations; compression hides much of a gentle shake in a proxy
 LAG_TOLERANCE = 0.02  # by which noise may favour a neighbouring frame in smooth motion
 STILL_UNITS = 1e-4  # RMS acceleration per frame below which it is mostly noise: 0.03 px of 640
 
@@ -89,7 +89,8 @@ def path_for_video[AnyPath: StablePath](
     if found["shifted"]:
         raise _refusal(info, "is out of step with its frames; make the proxy again with every frame, or for a matte")
     if found["different"] > tolerated:
-        raise _refusal(info, "belongs to another video, whose camera moved differently; analyse this, or for a matte")
+        cause = "belongs to another video, or to a proxy whose compression hides the motion"
+        raise _refusal(info, f"{cause}; analyse this file or a better proxy, or for a matte")
     return fitted, (path_of_other_file(info.path.name, is_confirmed=found["same"] > 0), *notes)
 
 

@@ -93,3 +93,21 @@ def test_the_chosen_profile_is_written(cli, folder, codec, profile, written, pix
 def test_a_profile_that_does_not_fit_is_refused(cli, folder, words, expected, tmp_path):
     result = cli("run", folder / "proxy.mkv", "-o", tmp_path / "out.mov", *words.split())
     assert result.code == 2 and expected in result.err
+
+
+@pytest.mark.slow
+def test_dnxhr_keeps_the_colours_of_another_matrix(cli, tmp_path):
+    red = av.VideoFrame.from_ndarray(np.full((144, 256, 3), (200, 60, 40), np.uint8))
+    with av.open(tmp_path / "sd.mp4", "w") as container:
+        stream = container.add_stream("libx264", 25, {"colorspace": "smpte170m"}, width=256, height=144)
+        for frame in (red.reformat(format="yuv420p", dst_colorspace="ITU601"), None):
+            container.mux(stream.encode(frame))
+    assert cli("run", tmp_path / "sd.mp4", "-o", tmp_path / "out.mov", "--codec", "dnxhr").code == 0
+    with av.open(tmp_path / "out.mov") as container:
+        assert next(container.decode(video=0)).to_ndarray(format="rgb24")[9, 9] == pytest.approx((200, 60, 40), abs=3)
+
+
+@pytest.mark.slow
+def test_a_range_of_a_saved_path_is_not_exported_as_the_whole(cli, folder, tmp_path):
+    words = "handover", folder / "proxy.mkv", "--path", folder / "path.npz", "-o", tmp_path / "out.csv"
+    assert cli(*words, "--end", "5f").code == 2 and cli(*words, "--end", "30f").code == 0

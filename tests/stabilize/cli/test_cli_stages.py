@@ -137,7 +137,7 @@ REFUSED = {
 @pytest.mark.parametrize("line, expected", REFUSED.items())
 def test_invalid_inputs_are_refused_with_the_reason(line, expected, solved, cli, monkeypatch):
     code, message = expected
-    clipmaker.write(solved / "other.mp4", frames=10)
+    clipmaker.write(solved / "other.mp4", frames=10, numbers=range(90, 20, -7))
     (solved / "log.csv").write_text("t,gx,gy,gz\n")
     monkeypatch.chdir(solved)
     before = sorted(path.name for path in solved.iterdir())
