@@ -45,7 +45,7 @@ SOURCE_NOTE_KINDS = "other_source", "unmatched_frames"  # of the notes of `path_
 EXCERPTS, EXCERPT_FRAMES = 3, 24
 EXCERPT_FRAMES_MIN = 6  # fewer give too few accelerations to compare
 EXCERPT_ANALYSIS = MotionConfig(long_side=320, mesh=False)
-CORRELATION_MIN = 0.6  # of the camera's accelerations; compression hides much of a gentle shake in a proxy
+CONCORDANCE_MIN = 0.7  # of two cameras' motion; compression hides much of a gentle shake in a proxy
 LAG_TOLERANCE = 0.02  # by which noise may favour a neighbouring frame in smooth motion
 STILL_UNITS = 1e-4  # RMS acceleration per frame below which it is mostly noise: 0.03 px of 640
 
@@ -134,22 +134,31 @@ def _measured_poses(info: MediaInfo, pts: NDArray[np.int64], config: Config) -> 
 
 def _compare_shake(expected_poses: Complex, measured_poses: Complex) -> Comparison:
     """Return whether two cameras shake alike, and in step or a frame apart."""
-    expected, measured = _accelerations(expected_poses), _accelerations(measured_poses)
-    if max(rms(expected), rms(measured)) < STILL_UNITS:
+    if max(rms(_accelerations(poses)) for poses in (expected_poses, measured_poses)) < STILL_UNITS:
         return "still"
-    in_step = _correlation(expected, measured)
-    shifted = max(_correlation(expected[1:], measured[:-1]), _correlation(expected[:-1], measured[1:]))
-    if max(in_step, shifted) < CORRELATION_MIN:
-        return "different"
-    return "same" if in_step >= shifted - LAG_TOLERANCE else "shifted"
+    # Accelerations show an offset most clearly, but only velocities rise above the noise in gentle motion.
+    for derivative in (_accelerations, _velocities):
+        expected, measured = derivative(expected_poses), derivative(measured_poses)
+        in_step = _concordance(expected, measured)
+        shifted = max(_concordance(expected[1:], measured[:-1]), _concordance(expected[:-1], measured[1:]))
+        if max(in_step, shifted) >= CONCORDANCE_MIN:
+            return "same" if in_step >= shifted - LAG_TOLERANCE else "shifted"
+    return "different"
+
+
+def _velocities(poses: Complex) -> Complex:
+    return path_steps(poses)[:, 1]
 
 
 def _accelerations(poses: Complex) -> Complex:
-    return np.diff(path_steps(poses)[:, 1])
+    return np.diff(_velocities(poses))
 
 
-def _correlation(first: Complex, second: Complex) -> float:
-    return float(np.vdot(first, second).real / max(float(np.linalg.norm(first) * np.linalg.norm(second)), 1e-30))
+def _concordance(first: Complex, second: Complex) -> float:
+    """Return a correlation that is 1 only if the variations have the same size too (after Lin 1989)."""
+    first, second = first - first.mean(), second - second.mean()
+    energy = np.vdot(first, first).real + np.vdot(second, second).real
+    return float(2 * np.vdot(first, second).real / max(energy, np.finfo(float).tiny))
 
 
 def limit_to_path(plan: RunPlan, path: StablePath) -> RunPlan:
