@@ -13,6 +13,7 @@ from stabilize.motion.sources.klt import klt
 from stabilize.motion.sources.picture import FLAT_LEVELS
 
 SHORT_SIDE_MIN_PX = 32  # DIS has a coarsest level of its own that needs some picture
+BACKWARD_SCALE = 2  # The backward flow only checks the forward one, so a quarter of the size suffices, in less time.
 
 
 def dis(pair: PicturePair) -> DenseField | PointMatches:
@@ -22,7 +23,7 @@ def dis(pair: PicturePair) -> DenseField | PointMatches:
     if pair.prev.faint or is_flat or is_tiny or _is_noise(pair.prev.gray, pair.parameters):
         return klt(pair)
     forward = dense_flow(pair.prev.gray, pair.next.gray, is_quick=True)
-    backward = dense_flow(pair.next.gray, pair.prev.gray, is_quick=True)
+    backward = dense_flow(pair.next.gray, pair.prev.gray, BACKWARD_SCALE, is_quick=True)
     error = forward_backward_error(forward, backward)
     return DenseField(forward, (error < pair.parameters.tracking.forward_backward_max_px).astype(np.float32))
 
