@@ -29,6 +29,7 @@ from stabilize.video.stereo_packing import Packing, packed_size
 from stabilize.video.upright import AS_STORED, Orientation
 
 FRAMES_AHEAD = 4  # frames of each video that are decoded in advance
+QUICK_PRESET = "superfast"  # At the same CRF, it takes half the time of veryfast, for a file half as large again.
 INPUT_FIRST = (0, 270)  # display rotations at which the first stored half appears on the left
 type Size = tuple[int, int]
 
@@ -67,7 +68,7 @@ def write_side_by_side(  # noqa: PLR0917
     if render is not None and render.view is not None:
         read_size = sphere_reading_size(info.video, render)
     with (
-        VideoWriter(stabilised, target, _software_encoding(encode), both) as writer,
+        VideoWriter(stabilised, target, _quick_encoding(stabilised, target, encode), both) as writer,
         prefetch(_input_frames(info, read_size, video, render), FRAMES_AHEAD) as before,
         prefetch(read_frames(stabilised, form=(*half, video.layout)), FRAMES_AHEAD) as after,
     ):
@@ -108,6 +109,15 @@ def _input_image(frame: Frame, info: MediaInfo, size: Size, render: RenderConfig
 
 def _software_encoding(encode: EncodeConfig) -> EncodeConfig:
     return replace(software_settings(encode), codec=None, pix_fmt=None)  # twice the width exceeds hardware limits
+
+
+def _quick_encoding(info: MediaInfo, target: PathLike, encode: EncodeConfig) -> EncodeConfig:
+    """Return the settings with QUICK_PRESET, if the encoder has it and a constant quality makes up for it."""
+    software = _software_encoding(encode)
+    if software.bitrate is not None or software.preset == "ultrafast":
+        return software
+    presets = plan_output(info, target, software).encoding.encoder.presets
+    return replace(software, preset=QUICK_PRESET) if QUICK_PRESET in presets else software
 
 
 def _fit_within(half: Size, size: Size) -> Size:
