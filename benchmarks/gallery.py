@@ -1,6 +1,6 @@
 """Render the animations and images of the README and the manual.
 
-The README's images, `demo`, `hold` and `stages`, need a photograph (`footage.py`). The others show `samples`.
+The README's images, `demo`, `hold`, `strip` and `stages`, need a photograph (`footage.py`). The others show `samples`.
 """
 
 import subprocess
@@ -26,6 +26,7 @@ from .footage import write_phone_clip
 from .hold_image import hold_image
 from .labels import draw_label
 from .stage_image import stage_image
+from .strip_image import strip_image
 
 ROOT = Path(__file__).parents[1]
 CLIPS, IMAGES = ROOT / "samples" / "clips", ROOT / "docs" / "images"
@@ -127,7 +128,7 @@ def path_drawing() -> str:
 
 def main(words: Sequence[str] | None = None) -> int:
     renderers: dict[str, Callable[[Path], bytes]] = {entry.name: partial(entry_animation, entry) for entry in ENTRIES}
-    renderers |= {"demo": demo_animation, "hold": hold_image}
+    renderers |= {"demo": demo_animation, "hold": hold_image, "strip": strip_image}
     renderers |= {"stages": lambda folder: stage_image(write_phone_clip(folder))}
     parser = make_parser("gallery", __doc__)
     parser.add_argument("--only", nargs="+", choices=list(renderers), help="render only these images")
