@@ -11,8 +11,10 @@ from stabilize.pipeline.source import Source
 from stabilize.reporting.evidence import unassessed_evidence
 from stabilize.reporting.solution import Solution
 from stabilize.settings.options.advice import keyword_advice
-from stabilize.storage import motion_file, path_file
+from stabilize.storage import motion_file
 from stabilize.storage.archive import array_names, is_of_kind
+
+# `path_file` is imported late: it loads SciPy, which a plain run does not need.
 
 
 def save_motion(motion: Motion | PathLike, file: PathLike, *, overwrite: bool = False) -> None:
@@ -53,6 +55,8 @@ def load_motion(file: PathLike) -> Motion:
     Raises:
         MotionError: The file cannot be read, or is not a motion.
     """
+    from stabilize.storage import path_file
+
     if is_of_kind(file, path_file.PATH):
         raise MotionError(f"{file}: is not a motion file but a path file, which is already solved")
     return motion_file.load_motion(file)[0]
@@ -78,6 +82,8 @@ def save_path(path: SolvedPath | PathLike, file: PathLike, *, overwrite: bool = 
         print(stabilize.cropping_ratio("walk_path.npz"))
         ```
     """
+    from stabilize.storage import path_file
+
     path = as_path(path)
     if not isinstance(path, tuple(form.kind for form in path_file.PATH_FORMATS.values())):
         raise UsageError(f"a {type(path).__name__} cannot be saved: give a path of a built-in solver or of your warps")
@@ -103,6 +109,8 @@ def load_path(file: PathLike) -> SolvedPath:
 
 def load_solution(file: PathLike, source: Source | None) -> Solution:
     """Load a path with its evidence, or make one from a file of warps for a video. Raises MotionError."""
+    from stabilize.storage import path_file
+
     if is_of_kind(file, motion_file.MOTION):
         raise MotionError(f"{file}: is not a path file but a motion file, which has to be solved first")
     names = array_names(file)
