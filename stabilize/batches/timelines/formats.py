@@ -136,7 +136,7 @@ def _edl_text(edit: Edit, timeline: Any) -> str:
     return re.sub(r"\A(TITLE:.*\n)?", lambda title: title[0] + mode, text)
 
 
-def _cuts(edit: Edit) -> list[tuple[int, ...]]:
+def _cuts(edit: Edit) -> list[tuple[int, int, int]]:
     """Return the record time, the source time and the length of all that is on the video tracks, in frames."""
     from opentimelineio import schema
 
