@@ -7,6 +7,7 @@ import pytest
 
 import stabilize
 from stabilize import pipeline
+from stabilize.errors import MotionError
 from stabilize.pipeline.analysis import measure
 from tests.short_clips import write_small
 
@@ -54,5 +55,5 @@ def test_solve_explains_an_argument_of_the_wrong_kind(video):
     motion = stabilize.analyse(video)
     with pytest.raises(TypeError, match="rotation"):
         stabilize.solve(motion, gyro=stabilize.gyro_rotation(video, motion))
-    with pytest.raises(TypeError, match="analyse"):
+    with pytest.raises(MotionError, match="analyse"):
         stabilize.solve(video)
