@@ -57,11 +57,13 @@ def test_it_loads_and_asks_nobody_else(browser: Chromium, served: Served, look: 
 
 
 def test_the_timeline_shows_the_camera_path_of_inspect(browser: Chromium, served: Served, clip: Path) -> None:
-    expected = input_position(solve(analyse(clip)))[30]
+    positions = input_position(solve(analyse(clip)))
+    frame = int(np.abs(positions).min(axis=1).argmax())  # where none of the values is near 0
+    expected = positions[frame]
     open_page(browser, served)
     browser.run("var written = []; timeline.getContext('2d').fillText = (text) => written.push(text); null")
-    change(browser, "seek", 30)
-    browser.wait(f"{SHOWN}.startsWith('30 ')")
+    change(browser, "seek", frame)
+    browser.wait(f"{SHOWN}.startsWith('{frame} ')")
     written = browser.run("written")
     input_values = dict(pairwise(written))  # each row's name is followed by the input's value at the playhead
     shown = [float(value) for name, value in input_values.items() if name.startswith(("Camera", "Roll"))]
