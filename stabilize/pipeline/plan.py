@@ -29,6 +29,7 @@ from stabilize.storage.checkpoints import OUTPUT_STAGE, saved_stages
 from stabilize.video.decode.active_area import check_area
 from stabilize.video.decode.interlace_detection import with_saved_rate
 from stabilize.video.decode.trim import part_of
+from stabilize.video.encode.codecs import ENCODERS
 from stabilize.video.encode.containers import container_of
 from stabilize.video.encode.limits import check_output_length
 from stabilize.video.image_sequence import sequence_outputs
@@ -36,6 +37,7 @@ from stabilize.video.metadata.projection import check_projection
 from stabilize.video.metadata.stereo import one_eye
 from stabilize.video.probe import MediaInfo
 from stabilize.video.retiming import retimed
+from stabilize.video.ycbcr import with_assumed_matrix
 
 if TYPE_CHECKING:
     from stabilize.rendering.filters.stage import FilterStage
@@ -117,10 +119,13 @@ def plan_run(source: Source, config: Config | None, request: RunRequest, saved: 
 
 
 def _with_encodable_matrix(config: Config, info: MediaInfo) -> Config:
-    """Convert YCbCr to BT.709 for DNxHR, because FFmpeg's encoder states that matrix in every frame."""
-    is_other = info.video.colour.matrix_name in get_args(Matrix) and info.video.colour.matrix_name != "bt709"
-    if config.encode.codec == "dnxhr" and is_other and config.render.colorspace is None:
-        return replace(config, render=replace(config.render, colorspace="bt709"))
+    """Convert YCbCr to the colour matrix of an encoder that states the same one in every frame."""
+    stated = ENCODERS[config.encode.codec].matrix if config.encode.codec else None
+    if stated is None or config.render.colorspace is not None:
+        return config
+    own = with_assumed_matrix(info.video.colour, (info.video.width, info.video.height)).matrix_name
+    if own in get_args(Matrix) and own != stated:
+        return replace(config, render=replace(config.render, colorspace=stated))
     return config
 
 

@@ -13,7 +13,7 @@ from stabilize.notes.note import Note
 from stabilize.runtime.resources import scheduled_cores, usable_cores
 from stabilize.settings import EncodeConfig
 from stabilize.settings.output import BIT_RATE_MAX
-from stabilize.settings.values import X26X_PRESETS
+from stabilize.settings.values import X26X_PRESETS, Matrix
 from stabilize.video.encode.containers import INTERMEDIATE_CODECS, Container, suffix_for
 from stabilize.video.frame import PixelLayout
 from stabilize.video.metadata.colour import FULL_RANGE
@@ -88,6 +88,8 @@ class Encoder:
     """What precedes the name of a profile in FFmpeg's option."""
     size_min: tuple[int, int] = (1, 1)
     """Smallest (width, height) in px."""
+    matrix: Matrix | None = None
+    """The colour matrix that it states in every frame, whatever the frames have."""
 
     @property
     def name(self) -> str:
@@ -149,6 +151,7 @@ ENCODERS: dict[str, Encoder] = {
             profiles=tuple(_DNXHR_PROFILES.items()),
             profile_prefix="dnxhr_",
             size_min=(256, 120),
+            matrix="bt709",
         ),
         Encoder(
             "ffv1",

@@ -17,6 +17,7 @@ from stabilize.video.metadata.sei import SEI_CODECS
 from stabilize.video.metadata.stereo import can_store_layout
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import MediaInfo, VideoInfo
+from stabilize.video.ycbcr import with_assumed_matrix
 
 ROUNDING_MAX = Fraction(1, 10)  # of the interval between frames: nobody sees less
 _DEFAULT_SITING = "left"  # assumed by players if unspecified
@@ -159,7 +160,10 @@ def _colours(video: VideoInfo, container: Container, encoding: Encoding) -> Iter
     if {colour.primaries, colour.transfer} != {UNSPECIFIED}:
         loss = output_notes.colour_tags_lost(colour.primaries_name, colour.transfer_name, output)
         yield Retention("colours", "colour" in tags, loss)
-    if colour.matrix != UNSPECIFIED:
+    if encoder.matrix is not None:
+        matrix = with_assumed_matrix(colour, (video.width, video.height)).matrix_name
+        yield Retention("colour matrix", matrix == encoder.matrix, output_notes.colour_matrix_lost(matrix, output))
+    elif colour.matrix != UNSPECIFIED:
         yield Retention("colour matrix", "matrix" in tags, output_notes.colour_matrix_lost(colour.matrix_name, output))
     if LAYOUTS[encoding.pix_fmt].chroma_shifts[1]:
         stored = encoder.sitings | container.sitings | {_DEFAULT_SITING, "unspecified"}

@@ -96,10 +96,11 @@ def test_a_profile_that_does_not_fit_is_refused(cli, folder, words, expected, tm
 
 
 @pytest.mark.slow
-def test_dnxhr_keeps_the_colours_of_another_matrix(cli, tmp_path):
+@pytest.mark.parametrize("matrix", ["smpte170m", "unknown"])
+def test_dnxhr_keeps_the_colours_of_another_matrix(cli, tmp_path, matrix):
     red = av.VideoFrame.from_ndarray(np.full((144, 256, 3), (200, 60, 40), np.uint8))
     with av.open(tmp_path / "sd.mp4", "w") as container:
-        stream = container.add_stream("libx264", 25, {"colorspace": "smpte170m"}, width=256, height=144)
+        stream = container.add_stream("libx264", 25, {"colorspace": matrix}, width=256, height=144)
         for frame in (red.reformat(format="yuv420p", dst_colorspace="ITU601"), None):
             container.mux(stream.encode(frame))
     assert cli("run", tmp_path / "sd.mp4", "-o", tmp_path / "out.mov", "--codec", "dnxhr").code == 0

@@ -51,6 +51,11 @@ def _values(number: int, plane: int, channel: int, width: int, height: int) -> n
     return luma
 
 
+def size_for(codec: str | None) -> tuple[int, int]:
+    """Return the usual size of a clip, or the larger one that DNxHR needs."""
+    return (256, 128) if codec == "dnxhr" else (96, 64)
+
+
 def number_of(luma: np.ndarray) -> int:
     """Return the number that a frame shows."""
     height, width = luma.shape

@@ -46,15 +46,22 @@ def with_video(info: MediaInfo, **changes: Any) -> MediaInfo:
     return replace(info, video=replace(info.video, **changes))
 
 
+def sized(info: MediaInfo, codec: Codec) -> MediaInfo:
+    width, height = clipmaker.size_for(codec)
+    return with_video(info, width=width, height=height)
+
+
 def frames(info: MediaInfo) -> Iterator[Frame]:
-    """Yield frames in the layout of `info`."""
+    """Yield frames in the layout and the size of `info`."""
     layout = info.video.layout
     for number in range(FRAMES):
-        yield Frame(512 * number, layout, plane_views(clipmaker.picture(number, layout.name), layout), 512)
+        picture = clipmaker.picture(number, layout.name, info.video.width, info.video.height)
+        yield Frame(512 * number, layout, plane_views(picture, layout), 512)
 
 
 def write_as(info: MediaInfo, target: Path, codec: Codec) -> tuple[MediaInfo, str]:
     """Write a file with the tags of `info`. Return what `probe` finds in it, and the kinds of its warnings."""
+    info = sized(info, codec)
     with VideoWriter(info, target, EncodeConfig(codec=codec, preset=FAST.get(codec), overwrite=True)) as writer:
         for frame in frames(info):
             writer.write(frame)
@@ -188,7 +195,7 @@ def test_display_size_has_the_display_aspect_ratio(size: tuple[int, int], aspect
 def test_transparency_is_kept_or_reported(
     tmp_path: Path, plain: MediaInfo, suffix: str, codec: Codec, name: str
 ) -> None:
-    source = with_video(plain, layout=LAYOUTS[name], pix_fmt=name)
+    source = with_video(sized(plain, codec), layout=LAYOUTS[name], pix_fmt=name)
     out, warnings = write_as(source, tmp_path / f"x{suffix}", codec)
     assert out.video.layout.has_alpha == ("transparency_lost" not in warnings)
     assert out.video.layout.has_alpha == (
@@ -203,6 +210,7 @@ def test_transparency_is_kept_or_reported(
 @pytest.mark.parametrize("suffix, codec, count", every_value_once(product(PAIRS, [1, 2, 3])))
 def test_the_shortest_clips(tmp_path: Path, plain: MediaInfo, suffix: str, codec: Codec, count: int) -> None:
     """Repeated, as the undefined decoding time of x265 for a single frame makes a muxer fail only sometimes."""
+    plain = sized(plain, codec)
     for _ in range(3):
         target = tmp_path / f"x{suffix}"
         with VideoWriter(plain, target, EncodeConfig(codec=codec, preset=FAST.get(codec), overwrite=True)) as writer:

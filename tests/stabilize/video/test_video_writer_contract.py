@@ -24,7 +24,7 @@ from tests.stabilize.video import clipmaker
 from tests.stabilize.video.clipmaker import number_of, write
 
 FAST = {"hevc": "ultrafast", "av1": "10", "vp9": "8", "h264": "veryfast"}
-SUFFIX_OF = {"prores": ".mov"}
+SUFFIX_OF = {"prores": ".mov", "dnxhr": ".mov"}
 FRAMES = 5
 # Mean error of a plane, full scale = 1: from 12 bits truncated to 8, and codecs at their default quality.
 TOLERANCE = 0.006
@@ -42,11 +42,11 @@ def with_layout(info: MediaInfo, name: str) -> MediaInfo:
     return replace(info, video=replace(info.video, pix_fmt=name, layout=LAYOUTS[name], colour=colour))
 
 
-def frames(name: str) -> list[Frame]:
+def frames(name: str, codec: str | None = None) -> list[Frame]:
     """Return frames, alternately with and without a buffer that the encoder can use without a copy."""
     result = []
     for number in range(FRAMES):
-        buffer = clipmaker.picture(number, name)
+        buffer = clipmaker.picture(number, name, *clipmaker.size_for(codec))
         views = plane_views(buffer, LAYOUTS[name])
         result.append(Frame(512 * number, LAYOUTS[name], views, 512, buffer if number % 2 else None))
     return result
@@ -67,7 +67,8 @@ def components(frame: Frame, full_range: bool) -> list[np.ndarray]:
 
 def check_round_trip(info: MediaInfo, name: str, target: Path, config: EncodeConfig) -> None:
     full = "yuvj" in name
-    frames_in = frames(name)
+    frames_in, (width, height) = frames(name, config.codec), clipmaker.size_for(config.codec)
+    info = replace(info, video=replace(info.video, width=width, height=height))
     with VideoWriter(with_layout(info, name), target, config) as writer:
         for frame in frames_in:
             writer.write(frame)
@@ -75,7 +76,7 @@ def check_round_trip(info: MediaInfo, name: str, target: Path, config: EncodeCon
     assert len(frames_out) == FRAMES
     seconds = [float((frame.pts - frames_out[0].pts) * written.time_base) for frame in frames_out]
     assert_allclose(seconds, 0.04 * np.arange(FRAMES), atol=5.1e-4)
-    assert full <= (written.colour.range == 2) or writer.plan.encoding.encoder.codec == "prores"
+    assert full <= (written.colour.range == 2) or writer.plan.encoding.encoder.codec in ("prores", "dnxhr")
     keeps_depth = written.layout.bits >= LAYOUTS[name].bits
     assert keeps_depth or "pixel_format_changed" in kinds(writer.warnings)
     for ours, theirs in zip(frames_in, frames_out, strict=True):
@@ -126,7 +127,7 @@ def test_ffv1_is_lossless(tmp_path: Path, plain: MediaInfo, name: str) -> None:
 @pytest.mark.slow_after_first
 @pytest.mark.parametrize("codec, width, height", every_value_once(product(ENCODERS, [(161, 91), (16, 16), (17, 33)])))
 def test_odd_and_tiny_sizes(tmp_path: Path, codec: Codec, width: int, height: int) -> None:
-    size = width, height
+    size = (256 + width, 120 + height) if codec == "dnxhr" else (width, height)
     source = write(tmp_path / "s.mkv", frames=3, size=size, codec="ffv1", time_base=Fraction(1, 1000))
     target = tmp_path / f"x{SUFFIX_OF.get(codec, '.mkv')}"
     with VideoWriter(source, target, EncodeConfig(codec=codec, preset=FAST.get(codec))) as writer:

@@ -28,7 +28,7 @@ from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
 from tests.products import every_value_once
 from tests.stabilize.video import hostile
-from tests.stabilize.video.clipmaker import decoded, picture, write
+from tests.stabilize.video.clipmaker import decoded, picture, size_for, write
 from tests.stabilize.video.disk import full_beyond
 from tests.stabilize.video.transcoding import copy_video
 
@@ -272,7 +272,7 @@ def test_codec_without_encoder_is_replaced_and_reported(tmp_path: Path, suffix: 
 )
 def test_extremely_fine_time_base(tmp_path: Path, suffix: str, scale: int) -> None:
     """Frames half a microsecond apart, then one after two seconds: 2**32 ticks."""
-    source = write(tmp_path / "in.mp4", frames=14)
+    source = write(tmp_path / "in.mp4", frames=14, size=size_for("dnxhr" if suffix == ".mov" else None))
     data = source.read_bytes()
     source.write_bytes(data.replace((12800).to_bytes(4, "big"), scale.to_bytes(4, "big")))
     info = probe(source)
