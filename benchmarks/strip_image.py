@@ -29,7 +29,7 @@ def strip_image(folder: Path) -> bytes:
     is_borrowed = decoded(mask, "gray") < OWN_LEVEL_MIN
     index = is_borrowed.sum(axis=(1, 2)).argmax()
     frame = decoded(output, "bgr24")[index]
-    marked = np.where(is_borrowed[index, ..., None], np.uint8(MARK_BGR), frame)
+    marked = np.where(is_borrowed[index, ..., None], np.array(MARK_BGR, np.uint8), frame)
     left, right = (cv2.resize(image, PANEL_PX, interpolation=cv2.INTER_AREA) for image in (marked, frame))
     draw_label(left, "Outside its own frame")
     draw_label(right, "Output")
