@@ -7,8 +7,14 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import count
 from pathlib import Path
 from statistics import median
+
+import numpy as np
+
+import stabilize
+from stabilize.files import write_text
 
 from .. import peers
 from ..peers import FFMPEG, HARD_CLIPS, ROOT, Cost, Encoder
@@ -16,6 +22,7 @@ from ..study import TEXT, Results, Study, table
 from .inputs import exported_log, reduced, scaled
 from .runs import alternate, as_columns, median_ratio
 
+RUNS = count()
 ROUNDS = 2  # one in each order of the programs
 ENCODER = Encoder("veryfast")
 LUT = HARD_CLIPS.with_name("luts") / "gmic.cube"
@@ -27,7 +34,9 @@ CLIPS: dict[str, Callable[[], Path]] = {
 INTERFACES = ("command", "Python", "peer")
 
 # In all arguments, {source} is the clip, {log} its gyro log, {focal} its focal length, and {folder} an empty folder.
+# {run} is a number that differs in each run.
 OUTPUT, STABILISED = "{folder}/out.mp4", "{folder}/{source.stem}-stabilised.mp4"
+SAVED = "{folder}/path.npz"
 ENCODING = {"codec": "h264", "crf": ENCODER.crf, "encoder_preset": ENCODER.preset}
 DETECT, TRANSFORM = "vidstabdetect=result={folder}/motions.trf", peers.vidstab_filter(Path("{folder}/motions.trf"))
 SIDE_BY_SIDE = f"split[input][copy];[copy]{TRANSFORM}[output];[input][output]hstack"
@@ -46,6 +55,8 @@ class Feature:
     peer: str = ""
     peer_passes: Sequence[Arguments] = ()
     """The output arguments of each run of FFmpeg."""
+    prepare: Callable[[Path, Path], object] = lambda *_: None
+    """Writes further inputs for a clip into a folder."""
 
 
 def encoded(filters: str) -> Arguments:
@@ -79,7 +90,47 @@ def run(title: str, peer: str = "vid.stab", second_pass: str = TRANSFORM, **opti
 def metrics(title: str, mode: str) -> Feature:
     """Describe the measurement of a default run's output."""
     command = "metrics", STABILISED, "--ref", "{source}", "--mode", mode
-    return Feature(title, command, f"stabilize.metrics.judge('{STABILISED}', '{{source}}', mode='{mode}')")
+    python = f"stabilize.metrics.judge('{STABILISED}', '{{source}}', mode='{mode}')"
+    return Feature(title, command, python, prepare=write_stabilised)
+
+
+def render(title: str, prepare: Callable[[Path, Path], object]) -> Feature:
+    """Describe the rendering of a file that `prepare` writes, beside the second pass of vid.stab."""
+    options = {**ENCODING, "overwrite": True}
+    command = "render", "{source}", "--path", SAVED, "-o", OUTPUT, *words(options)
+    python = f"stabilize.render('{{source}}', '{SAVED}', '{OUTPUT}', **dict({list(options.items())}))"
+
+    def prepare_both(source: Path, folder: Path) -> None:
+        prepare(source, folder)
+        peers.call([*FFMPEG, "-i", str(source), *discarded(DETECT.format(folder=folder))])
+
+    return Feature(title, command, python, "vid.stab, second pass", [encoded(TRANSFORM)], prepare_both)
+
+
+def write_stabilised(source: Path, folder: Path) -> None:
+    """Write the output of a default run."""
+    peers.ours(source, Path(STABILISED.format(source=source, folder=folder)), ENCODER)
+
+
+def write_proxy_path(source: Path, folder: Path) -> None:
+    """Save the path of a copy of half the size."""
+    proxy = folder / "proxy.mkv"
+    peers.call([*FFMPEG, "-i", str(source), "-vf", "scale=iw/2:-2", *ENCODER.ffmpeg, str(proxy)])
+    stabilize.save_path(stabilize.solve(stabilize.analyse(proxy)), SAVED.format(folder=folder), overwrite=True)
+
+
+def write_warps(source: Path, folder: Path) -> None:
+    """Save the meshes of a plain crop, as another program would."""
+    path = stabilize.solve(stabilize.analyse(source), max_borrow=0)
+    fields = [stabilize.whole_frame_field(path, *frame) for frame in enumerate(path.timeline.time_s.tolist())]
+    np.savez(SAVED.format(folder=folder), meshes=[field.source_px for field in fields])
+
+
+def write_timeline(source: Path, folder: Path) -> None:
+    """Write an EDL of two seconds of a clip at 30 fps."""
+    events = ("00:00:00:00 00:00:01:00 01:00:00:00 01:00:01:00", "00:00:02:15 00:00:03:15 01:00:01:00 01:00:02:00")
+    lines = (f"{number:03} AX V C {times}\n* FROM CLIP: {source}\n" for number, times in enumerate(events, 1))
+    write_text(folder / "cut.edl", "".join(lines), overwrite=True)
 
 
 FEATURES = {
@@ -97,6 +148,14 @@ FEATURES = {
     "hyperlapse": run("`--hyperlapse 4`", "vid.stab, `framestep`", f"{TRANSFORM},framestep=4", hyperlapse=4),
     "lut": run("`--lut`", "vid.stab, `lut3d`", f"{TRANSFORM},lut3d={LUT},format=yuv420p", lut=str(LUT)),
     "compare": replace(run("`--compare`", "vid.stab, `hstack`", SIDE_BY_SIDE, compare="{folder}/both.mp4"), python=""),
+    "part": run("`--strength 1:0,2:1`", strength="1:0,2:1"),
+    "timeline": Feature(
+        "`batch` of a timeline that uses 2 s",
+        command=("batch", "{folder}/cut.edl", "-o", "{folder}/steady{run}", "--handles=10f", *words(ENCODING)),
+        prepare=write_timeline,
+    ),
+    "proxy": render("`render` with the path of a proxy", write_proxy_path),
+    "warps": render("`render` with your own meshes", write_warps),
     "live": Feature(
         "`live`",
         command=("live", "{source}", "-o", OUTPUT, "--overwrite", *words(ENCODING)),
@@ -127,8 +186,7 @@ def programs_of(feature: Feature, source: Path, folder: Path) -> dict[str, Calla
     places: dict[str, object] = {"source": source, "folder": folder}
     if "{log}" in feature.python:
         places["log"], places["focal"] = exported_log(source)
-    if STABILISED in feature.command:
-        peers.ours(source, Path(STABILISED.format(**places)), ENCODER)
+    feature.prepare(source, folder)
     ffmpeg = [(*FFMPEG, "-i", "{source}", *arguments) for arguments in feature.peer_passes]
     commands: dict[str, Sequence[Arguments]] = {
         "command": [(sys.executable, "-m", "stabilize", *feature.command, "--quiet")] if feature.command else [],
@@ -137,7 +195,7 @@ def programs_of(feature: Feature, source: Path, folder: Path) -> dict[str, Calla
     }
 
     def total_cost(steps: Sequence[Arguments]) -> Cost:
-        costs = [peers.cost([word.format(**places) for word in step]) for step in steps]
+        costs = [peers.cost([word.format(**places, run=next(RUNS)) for word in step]) for step in steps]
         wall_s, processor_s = sum(one.wall_s for one in costs), sum(one.processor_s for one in costs)
         return Cost(wall_s, processor_s, max(one.peak_mb for one in costs), "")
 
