@@ -206,8 +206,10 @@ def programs_of(feature: Feature, source: Path, folder: Path) -> dict[str, Calla
 def measure_case(case: str, folder: Path) -> dict[str, object]:
     """Time a feature on both clips. Our package gets its bytecode first, as an installation has it."""
     peers.call([sys.executable, "-m", "compileall", "-q", "-x", r"\.venv|tests", str(ROOT)])
-    programs = {size: programs_of(FEATURES[case], clip(), folder) for size, clip in CLIPS.items()}
-    return {size: as_columns(alternate(of_size, ROUNDS)) for size, of_size in programs.items()}
+    # The inputs of both clips have the same names, so each clip is timed before the next is prepared.
+    return {
+        size: as_columns(alternate(programs_of(FEATURES[case], clip(), folder), ROUNDS)) for size, clip in CLIPS.items()
+    }
 
 
 def features_table(results: Results) -> str:
