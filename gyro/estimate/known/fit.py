@@ -16,13 +16,20 @@ from stabilize.gyro.estimate.compare import Match, compare, is_contradicted, may
 from stabilize.gyro.estimate.ois.shift import with_gyro_delay
 from stabilize.gyro.estimate.seed import SEED_DISTANCE_MIN_S
 from stabilize.gyro.estimate.tracks import Tracks
+from stabilize.gyro.lens import refocus_lens
 from stabilize.gyro.lens.camera_profile import MISALIGNMENT, CameraProfile, refine_profile, without_values
 from stabilize.gyro.log import GyroLog
 from stabilize.notes.messages import Message, Option
 
 from .assumed import TRUSTED_NOTE, unchecked_sync
 from .clock import at_logged_times, stated_offset_s
-from .contradictions import contradicted_focal, contradicted_offset, contradicted_values, contradiction_warning
+from .contradictions import (
+    FOCAL_REL_TOLERANCE,
+    contradicted_focal,
+    contradicted_offset,
+    contradicted_values,
+    contradiction_warning,
+)
 from .measured import contains_clip, measured_profile
 from .missing import has_lens_and_readout, obstacle
 from .priors import with_known_ois_scale, with_known_values
@@ -57,14 +64,34 @@ def match_values(recording: Recording, assumed: Match | None = None) -> Match:
 
     If the first fit confirms the values of `assumed`, it only gives them its timing. That saves the second fit.
     """
-    if recording.camera.values or recording.camera.axes:
-        match = _match_known_camera(recording, assumed)
-    else:
-        match = _fit_with_priors(recording)
-        match = replace(match, profile=measured_profile(match, recording)) if _is_measured(match) else match
+    match = _fit(recording, assumed)
     if not match.sync.accepted:
         return match
+    match = _released_from_wrong_focal(recording, match)
     return replace(match, notes=(*contradicted_focal(match, recording.focal_px), *match.notes, *recording.notes))
+
+
+def _fit(recording: Recording, assumed: Match | None) -> Match:
+    if recording.camera.values or recording.camera.axes:
+        return _match_known_camera(recording, assumed)
+    match = _fit_with_priors(recording)
+    return replace(match, profile=measured_profile(match, recording)) if _is_measured(match) else match
+
+
+def _released_from_wrong_focal(recording: Recording, match: Match) -> Match:
+    """Fit again from the fitted focal length if it has left the given one. Use that fit if it contradicts the given.
+
+    The gain of an estimated OIS absorbs a part of a wrong focal length, so a fit stops about halfway to the true one.
+    """
+    given_px, fitted_px, settings = recording.focal_px, match.sync.focal_px, recording.settings
+    if given_px is None or not match.sync.ois_model or abs(fitted_px - given_px) < FOCAL_REL_TOLERANCE * given_px:
+        return match
+    lens = settings.lens and refocus_lens(settings.lens, fitted_px)
+    with suppress(SyncError):
+        again = _fit(replace(recording, settings=replace(settings, focal_px=fitted_px, lens=lens)), None)
+        if _is_measured(again) and contradicted_focal(again, given_px):
+            return again
+    return match
 
 
 def _match_known_camera(recording: Recording, assumed: Match | None) -> Match:
