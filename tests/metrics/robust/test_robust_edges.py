@@ -50,7 +50,7 @@ def test_the_same_image_moved_out_of_the_frame_shows_a_border(share: float) -> N
 @pytest.mark.slow
 @pytest.mark.exhaustive  # the tests above check the same on a field of this clip
 def test_no_border_of_a_real_clip_that_shows_none(data: Path, tmp_path: Path) -> None:
-    """The crop is a hard limit of our own paths; the mesh bends the picture most where nothing can be followed.
+    """A plain crop is a hard limit of our own paths; the mesh bends the picture most where nothing can be followed.
 
     The judge's mesh is not the one that bent the picture: where that lies at the very edge, as a path that uses its
     whole margin does, it may see a tenth of a percent in single frames.
@@ -58,7 +58,7 @@ def test_no_border_of_a_real_clip_that_shows_none(data: Path, tmp_path: Path) ->
     source = copy_start(data / "clips" / "sculpture.m4v", tmp_path / "sculpture.mp4", 150)
     target = tmp_path / "steady.mp4"
     command = [sys.executable, "-m", "stabilize", "run", str(source), "-o", str(target), "--quiet"]
-    subprocess.run([*command, "--encoder-preset", "veryfast"], check=True, cwd=ROOT)
+    subprocess.run([*command, "--encoder-preset", "veryfast", "--max-borrow", "0"], check=True, cwd=ROOT)
     found = judge(target, source)
     hits = found["edge_hits"].value
     assert hits is not None and hits < 0.01

@@ -19,7 +19,7 @@ from stabilize.video.encode.plan import plan_output
 from stabilize.video.encode.segments import SegmentWriter, join_segments
 from stabilize.video.probe import MediaInfo, probe
 from tests.products import every_value_once
-from tests.stabilize.video.clipmaker import demuxed, number_of, write
+from tests.stabilize.video.clipmaker import demuxed, number_of, size_for, write
 from tests.stabilize.video.segment_encoding import encode_segments, encode_whole
 
 FRAMES = 40
@@ -124,7 +124,8 @@ SUFFIX_CODECS = [(suffix, codec) for suffix, container in CONTAINERS.items() for
 def test_segments_of_every_codec_in_every_container(
     tmp_path: Path, source: MediaInfo, suffix: str, codec: Codec
 ) -> None:
-    info, config = source, EncodeConfig(codec=codec, preset=FAST.get(codec))
+    info = make_source(tmp_path, size=size_for(codec)) if codec == "dnxhr" else source
+    config = EncodeConfig(codec=codec, preset=FAST.get(codec))
     target = tmp_path / f"joined{suffix}"
     join_segments(info, encode_segments(info, target, config), target, config)
     encode_whole(info, tmp_path / f"whole{suffix}", config)
