@@ -62,6 +62,10 @@ class FitQuality:
     """The same for the fitted meshes, unless they show a rolling shutter."""
     travel_px: float = 0.0
     """RMS of the steady flow in 1/30 s apart from its shift. It shows that the camera travels through the scene."""
+    typical_acceleration_px: float = 0.0
+    """Like `acceleration_px`, but the median over the pairs."""
+    typical_error_px: float = 0.0
+    """Median standard error of the fit."""
 
     @property
     def deformation_ratio(self) -> float:
@@ -92,9 +96,11 @@ class FitQuality:
         """
         acceleration_px = np.array(self.acceleration_px)
         significant_px = acceleration_px - STANDARD_ERRORS * self.error_px
+        # The solver distrusts rough pairs one by one, so their large errors must not hide the shake of all the others.
+        typical_px = self.typical_acceleration_px - STANDARD_ERRORS * self.typical_error_px
         by_matches = 1 - smoothstep(np.array(self.noise_ratio), *NOISE_EXCESS)
         by_fraction = smoothstep(significant_px / max(self.acceleration_px, VISIBLE_PX), *SIGNIFICANT_FRACTIONS)
-        by_amount = smoothstep(significant_px, *SIGNIFICANT_PX)
+        by_amount = smoothstep(np.maximum(significant_px, typical_px), *SIGNIFICANT_PX)
         is_harmless = 1 - smoothstep(acceleration_px, *HARMFUL_PX)
         keeps_shape = 1 - smoothstep(np.array(self.deformation_ratio), *DEFORMATION_RATIOS)
         return float(keeps_shape * np.max([by_matches, by_fraction, by_amount, is_harmless]))
@@ -144,19 +150,22 @@ def fit_quality(motion: Motion, pairs: NDArray[np.intp]) -> FitQuality:
     start = np.tile(cell_centres(MATCH_PARTS, extent), (len(moving), 1, 1))
     mesh_flow = sample(motion.mesh[moving].astype(np.float64), start, extent)
     fitted_flow = apply_homographies(motion.H_next_prev[moving], start) + mesh_flow - start
-    unexplained = 0.0
+    accelerations, unexplained = _accelerations(fitted_flow, lag), np.zeros(1)
+    errors = np.zeros(1) if motion.error is None else motion.error[moving]
     if motion.match_residual is not None:
-        unexplained = _acceleration(motion.match_residual[moving].reshape(start.shape) - mesh_flow, lag)
+        unexplained = _accelerations(motion.match_residual[moving].reshape(start.shape) - mesh_flow, lag)
 
     px_per_unit = min(motion.geometry.half_long_px, LONG_SIDE_MAX_PX / 2)
     return FitQuality(
-        acceleration_px=px_per_unit * _acceleration(fitted_flow, lag),
-        unexplained_px=px_per_unit * unexplained,
-        error_px=0.0 if motion.error is None else px_per_unit * float(motion.error[moving].mean()),
+        acceleration_px=px_per_unit * float(accelerations.mean()),
+        unexplained_px=px_per_unit * float(unexplained.mean()),
+        error_px=px_per_unit * float(errors.mean()),
         spread_px=px_per_unit * float(np.median(motion.residual[moving])),
         shake_px=px_per_unit * _shake(fitted_flow - mesh_flow, interval_s),
         deformation_px=px_per_unit * _deformation(mesh_flow, interval_s),
         travel_px=px_per_unit * _travel(fitted_flow, interval_s),
+        typical_acceleration_px=px_per_unit * float(np.median(accelerations)),
+        typical_error_px=px_per_unit * float(np.median(errors)),
     )
 
 
@@ -188,10 +197,10 @@ def _median_rms(values: Complex) -> float:
     return float(np.median(np.sqrt(np.mean(np.abs(values) ** 2, axis=0))))
 
 
-def _acceleration(flow: Float, lag: int) -> float:
-    """Return how much a flow (m, k, 2) changes from `lag` pairs to the next: the mean of the medians over k places."""
+def _accelerations(flow: Float, lag: int) -> Float:
+    """Return each change of a flow (m, k, 2) from `lag` pairs to the next, as its median over k places, or one 0."""
     step_count = len(flow) // lag
     steps = flow[: step_count * lag].reshape(step_count, lag, *flow.shape[1:]).sum(axis=1)
     lengths = np.linalg.norm(np.diff(steps, axis=0), axis=-1)
     is_known = np.isfinite(lengths).sum(axis=1) >= PROBES_MIN
-    return float(np.nanmedian(lengths[is_known], axis=1).mean()) if is_known.any() else 0.0
+    return np.nanmedian(lengths[is_known], axis=1) if is_known.any() else np.zeros(1)

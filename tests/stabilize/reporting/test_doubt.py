@@ -62,6 +62,12 @@ def test_shake_within_the_tracking_errors_is_left_as_it_is():
     assert locked.crop_kept < 0.99 and "left_unchanged" not in kinds(locked.notes)
 
 
+@pytest.mark.parametrize(("rough_fraction", "confidence"), [(0.3, 1), (0.7, 0)])
+def test_a_minority_of_rough_pairs_does_not_hide_the_shake(rough_fraction, confidence):
+    error = np.float32(PX * np.where(rough_fraction * len(PAIRS) > PAIRS, 6, 0.1))
+    assert fit_quality(motion_of(match_residual=noise(1.5), error=error), PAIRS).confidence == confidence
+
+
 def test_the_correction_fades_out_only_in_the_stretch_that_is_not_confirmed():
     short, pairs = motion_of(), np.arange(480)
     names = "H_next_prev", "mesh", "status", "model", "coverage", "residual", "match_residual"
