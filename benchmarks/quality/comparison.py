@@ -14,6 +14,7 @@ from .versions import INPUT, Score, score_versions, write_ours, write_vidstab
 
 SMOOTHINGS = (10, 30, 60)  # of vid.stab, in frames
 CROP_LIMITS = {"max crop 5 %": ("--max-crop", "0.05"), "10 %": ("--max-crop", "0.1"), "default": ()}  # of ours
+PLAIN_CROP = "--max-borrow", "0"  # vid.stab only crops, so a borrowed strip would not compare
 PEER, OURS = "vid.stab 30", "stabilize default"
 COMPARED = {"input": INPUT, "vid.stab": PEER, "stabilize": OURS}
 METRICS = {
@@ -31,7 +32,8 @@ def measure(clip: str, folder: Path) -> dict[str, Score]:
     """Score a clip as each program stabilises it at each setting."""
     source = clip_file(clip)
     outputs = {f"vid.stab {frames}": write_vidstab(source, folder, frames) for frames in SMOOTHINGS}
-    outputs |= {f"stabilize {name}": write_ours(source, folder, *options) for name, options in CROP_LIMITS.items()}
+    for name, options in CROP_LIMITS.items():
+        outputs[f"stabilize {name}"] = write_ours(source, folder, *options, *PLAIN_CROP)
     return score_versions(source, outputs)
 
 

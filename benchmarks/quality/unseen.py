@@ -46,7 +46,7 @@ def measure(clip: str, folder: Path) -> dict[str, Scores]:
     for smoothing in SMOOTHINGS:
         warps[f"vid.stab {smoothing}"] = vidstab_warps(video, frames, folder, smoothing)
     for name, options in CROP_LIMITS.items():
-        config = stabilize.with_options(max_crop=options[-1] if options else None)
+        config = stabilize.with_options(max_crop=options[-1] if options else None, max_borrow=0)
         warps[f"stabilize {name}"] = Warps.from_fields(*warp_fields(withholding.solve(motion, config)))
     return {name: score(tracks, one) | score_withheld(withheld, one) for name, one in warps.items()}
 
