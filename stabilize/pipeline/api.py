@@ -41,7 +41,7 @@ from stabilize.settings.config import Config
 from stabilize.settings.options.calls import apply_options, takes_options, with_options
 from stabilize.settings.options.keywords import AnalyseOptions, GyroOptions, Options, RenderOptions, SolveOptions
 from stabilize.video.decode.interlace_detection import with_interlacing, with_saved_rate
-from stabilize.video.probe import MediaInfo
+from stabilize.video.probe import MediaInfo, probe
 
 
 @takes_options(Options)
@@ -198,7 +198,7 @@ def solve(
     config: Config | None = None,
     progress: StageProgress | None = None,
     gyro: CameraRotation | None = None,
-    video: MediaInfo | None = None,
+    video: Source | None = None,
     *,
     parameters: Parameters | None = None,
     **options: Unpack[SolveOptions],
@@ -210,7 +210,7 @@ def solve(
         config: Settings; None for the defaults. The section `path` controls the solver.
         progress: Called as `progress(stage, done, total)`, with counts of frames.
         gyro: Camera rotation from `gyro_rotation`; None to use visual motion alone.
-        video: The result of `stabilize.video.probe.probe` for the video. High quality and the solvers "stabnet" and
+        video: Path of the video, or its `MediaInfo` as for `analyse`. High quality and the solvers "stabnet" and
             "xu2018" need it, because they read the frames. It is also searched for a small or still subject.
         parameters: The thresholds of the algorithms, for experiments; None for the defaults.
         **options: Options of `stabilize solve`, such as `max_crop=0.1`. They override `config`; see `with_options`.
@@ -237,13 +237,14 @@ def solve(
         raise TypeError("stabilize.gyro_rotation returns (rotation, notes); pass only the rotation as gyro")
     motion = as_motion(motion)
     timeline = motion.timeline
-    config = apply_options(config, options, lambda _: open_clock(video, timeline))
+    info = video if video is None or isinstance(video, MediaInfo) else probe(video)
+    config = apply_options(config, options, lambda _: open_clock(info, timeline))
     parameters = parameters_or_default(parameters)
-    if video is not None:
-        video = with_saved_rate(with_interlacing(video, config.decode), config.decode, motion.timeline)
+    if info is not None:
+        info = with_saved_rate(with_interlacing(info, config.decode), config.decode, motion.timeline)
     # The window keeps a subject in view. If the motion has none, the frames are searched for one.
-    motion = with_focus(motion, config, video, progress, parameters=parameters)
-    _, path = fuse_and_smooth(plan_solve(motion, gyro, config, progress, video, parameters))
+    motion = with_focus(motion, config, info, progress, parameters=parameters)
+    _, path = fuse_and_smooth(plan_solve(motion, gyro, config, progress, info, parameters))
     return path
 
 

@@ -103,7 +103,7 @@ def test_the_mesh_of_stabnet_bends_the_stored_frame(rotation: int, tmp_path: Pat
     mesh[..., 0] += torch.tensor([-0.01, 0.0, 0.01, 0.0, -0.01])[:, None]
     use(monkeypatch, "stabnet.stabnet", SimpleNamespace(follow=lambda frames: (mesh for _ in frames)))
     clip = copy_start(write_small("walk", tmp_path / "a.mp4", 6, (160, 90)), tmp_path / "b.mp4", 6, rotation)
-    path = solve(analyse(clip), using("stabnet"), video=probe(clip))
+    path = solve(analyse(clip), using("stabnet"), video=clip)
     assert bulge_px(path, 3) == pytest.approx(0.02 * 80 * 7 / 9, rel=0.05)
 
 

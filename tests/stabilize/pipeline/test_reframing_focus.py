@@ -91,7 +91,7 @@ def test_the_window_holds_a_small_mover_also_while_it_rests(walk):
 @pytest.mark.exhaustive
 def test_the_mover_is_found_in_a_video_with_a_display_rotation(walk, tmp_path):
     clip = copy_start(walk[0], tmp_path / "turned.mp4", 6 * FPS, rotation=90)
-    path = solve(analyse(clip), with_settings(Config(), ["path.aspect=16:9"]), video=probe(clip))
+    path = solve(analyse(clip), with_settings(Config(), ["path.aspect=16:9"]), video=clip)
     assert shown_fraction(path, {frame: walker(frame / FPS)[0][0] for frame in range(6 * FPS)}, MOVER[0] / 2) == 1
 
 
