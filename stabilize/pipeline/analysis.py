@@ -28,6 +28,7 @@ from stabilize.pipeline.rules import require_analysis
 from stabilize.pipeline.sphere_layout import LayoutCheck
 from stabilize.pipeline.sphere_rules import check_sphere_settings
 from stabilize.runtime import spool
+from stabilize.runtime.blas import one_blas_thread
 from stabilize.runtime.parallel import cores, has_cores_alone, prefetch
 from stabilize.runtime.progress import FrameProgress, StageProgress
 from stabilize.runtime.resources import total_memory_bytes
@@ -57,6 +58,7 @@ MEMORY_PER_STAGE_PROCESS_BYTES = 1 << 30  # of the machine; each needs about a t
 EXCERPT_LONG_SIDE_PX = 480  # The check of a log needs only the rotation, not the detail of local motion.
 
 
+@one_blas_thread()
 def measure(
     source: MediaInfo | OpenInput,
     config: Config,

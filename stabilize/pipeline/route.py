@@ -22,6 +22,7 @@ from stabilize.pipeline.stages.path import smooth_path
 from stabilize.pipeline.stages.render import RenderResult, render_output
 from stabilize.pipeline.stages.sync import NO_LOG, GyroResult, find_gyro_logs, synchronise_run
 from stabilize.reporting.solution import Solution, timed
+from stabilize.runtime.blas import one_blas_thread
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.video.probe import MediaInfo
@@ -39,6 +40,7 @@ class SolvedRun:
     """The stabilised path, with the warnings and durations of all these stages."""
 
 
+@one_blas_thread()
 def solve_run(run: Run) -> SolvedRun:
     """Run the stages before rendering, and keep their results. Raises like `solve_video`."""
     # A gyro log enters here, so that an unreadable one fails before any work is done.
@@ -81,6 +83,7 @@ def solve_motion(
     return solution.after(seconds, gyro.notes)
 
 
+@one_blas_thread()
 def fuse_and_smooth(inputs: SolveInputs) -> tuple[FusedMotion | SphereCamera, SolvedPath]:
     """Run stages 3 and 4, and return the result of each. Raises like `solve`.
 

@@ -13,6 +13,7 @@ from stabilize.motion.tracking.view import View
 from stabilize.path.online.budget import split_look_ahead
 from stabilize.path.online.solver import SteadyFrame
 from stabilize.pipeline.online import OnlinePath, frames_ahead
+from stabilize.runtime.blas import one_blas_thread
 from stabilize.settings.config import Config
 from stabilize.streaming.turns import Turns
 
@@ -60,6 +61,7 @@ class WarpStream:
         self._released: deque[FrameMotion] = deque()  # that the path has, from the due one on
         self._arrived = self._due = 0
 
+    @one_blas_thread()
     def push(self, pts: int, view: View | None) -> None:
         """Append a frame. `view` is None with `--flow none`."""
         self._path.announce(pts)

@@ -18,6 +18,7 @@ from stabilize.geometry.rotation import CameraRotation
 from stabilize.pipeline.analysis import measure_excerpt
 from stabilize.pipeline.context import Run
 from stabilize.pipeline.parameters import DEFAULT_PARAMETERS
+from stabilize.runtime.blas import one_blas_thread
 from stabilize.runtime.progress import StageProgress
 from stabilize.settings import GyroConfig
 from stabilize.video.metadata.stereo import one_eye
@@ -70,6 +71,7 @@ def synchronise_run(run: Run, motion: Motion, logs: Iterator[Candidate] | None) 
     )
 
 
+@one_blas_thread()
 def synchronise_motion(
     motion: Motion,
     video: PathLike | None = None,
