@@ -47,7 +47,7 @@ def report_page(browser: Chromium, clip: Path) -> bytes:
     subprocess.run([*STABILIZE, "run", clip.name, "-q"], check=True, cwd=clip.parent)
     scoring = ["metrics", f"{clip.stem}_stabilized.mp4", "--ref", clip.name, "--report", "report.html", "-q"]
     subprocess.run([*STABILIZE, *scoring], check=True, cwd=clip.parent, stdout=subprocess.DEVNULL)
-    browser.open(clip.with_name("report.html"), 1120, 1074, "dark")
+    browser.open(clip.with_name("report.html"), 1120, 1206, "dark")
     browser.wait("[...document.querySelectorAll('video')].every((video) => video.readyState >= 2)")
     return capture(browser)
 
