@@ -5,9 +5,10 @@ not explain. Of some twenty statistics, these predicted the failures of the robu
 nineteen of twenty good results of the corpus unflagged. Lengths are pixels at a long side of at most 640.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from math import hypot
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -63,9 +64,9 @@ class FitQuality:
     travel_px: float = 0.0
     """RMS of the steady flow in 1/30 s apart from its shift. It shows that the camera travels through the scene."""
     typical_acceleration_px: float = 0.0
-    """Like `acceleration_px`, but the median over the pairs."""
+    """Like `acceleration_px`, but the median."""
     typical_error_px: float = 0.0
-    """Median standard error of the fit."""
+    """Median over the same accelerations of the RMS standard error of the pairs that each one spans."""
 
     @property
     def deformation_ratio(self) -> float:
@@ -96,7 +97,7 @@ class FitQuality:
         """
         acceleration_px = np.array(self.acceleration_px)
         significant_px = acceleration_px - STANDARD_ERRORS * self.error_px
-        # The solver distrusts rough pairs one by one, so their large errors must not hide the shake of all the others.
+        # The large errors of a rough stretch must not hide the shake that is measured well in all other pairs.
         typical_px = self.typical_acceleration_px - STANDARD_ERRORS * self.typical_error_px
         by_matches = 1 - smoothstep(np.array(self.noise_ratio), *NOISE_EXCESS)
         by_fraction = smoothstep(significant_px / max(self.acceleration_px, VISIBLE_PX), *SIGNIFICANT_FRACTIONS)
@@ -150,22 +151,25 @@ def fit_quality(motion: Motion, pairs: NDArray[np.intp]) -> FitQuality:
     start = np.tile(cell_centres(MATCH_PARTS, extent), (len(moving), 1, 1))
     mesh_flow = sample(motion.mesh[moving].astype(np.float64), start, extent)
     fitted_flow = apply_homographies(motion.H_next_prev[moving], start) + mesh_flow - start
-    accelerations, unexplained = _accelerations(fitted_flow, lag), np.zeros(1)
-    errors = np.zeros(1) if motion.error is None else motion.error[moving]
+    accelerations, unexplained = _accelerations(fitted_flow, lag), np.zeros(0)
+    errors = np.zeros(len(moving)) if motion.error is None else motion.error[moving]
+    # One rough pair spoils two accelerations, so most of those can be noise although most pairs are precise.
+    step_variances = _in_steps(errors**2, lag).mean(axis=1)
+    spanned_errors = np.sqrt((step_variances[:-1] + step_variances[1:]) / 2)
     if motion.match_residual is not None:
         unexplained = _accelerations(motion.match_residual[moving].reshape(start.shape) - mesh_flow, lag)
 
     px_per_unit = min(motion.geometry.half_long_px, LONG_SIDE_MAX_PX / 2)
     return FitQuality(
-        acceleration_px=px_per_unit * float(accelerations.mean()),
-        unexplained_px=px_per_unit * float(unexplained.mean()),
+        acceleration_px=px_per_unit * _summarise(accelerations, np.mean),
+        unexplained_px=px_per_unit * _summarise(unexplained, np.mean),
         error_px=px_per_unit * float(errors.mean()),
         spread_px=px_per_unit * float(np.median(motion.residual[moving])),
         shake_px=px_per_unit * _shake(fitted_flow - mesh_flow, interval_s),
         deformation_px=px_per_unit * _deformation(mesh_flow, interval_s),
         travel_px=px_per_unit * _travel(fitted_flow, interval_s),
-        typical_acceleration_px=px_per_unit * float(np.median(accelerations)),
-        typical_error_px=px_per_unit * float(np.median(errors)),
+        typical_acceleration_px=px_per_unit * _summarise(accelerations, np.median),
+        typical_error_px=px_per_unit * _summarise(spanned_errors, np.median),
     )
 
 
@@ -198,9 +202,21 @@ def _median_rms(values: Complex) -> float:
 
 
 def _accelerations(flow: Float, lag: int) -> Float:
-    """Return each change of a flow (m, k, 2) from `lag` pairs to the next, as its median over k places, or one 0."""
-    step_count = len(flow) // lag
-    steps = flow[: step_count * lag].reshape(step_count, lag, *flow.shape[1:]).sum(axis=1)
-    lengths = np.linalg.norm(np.diff(steps, axis=0), axis=-1)
+    """Return each change of a flow (m, k, 2) from `lag` pairs to the next, as its median over k places, or NaN."""
+    lengths = np.linalg.norm(np.diff(_in_steps(flow, lag).sum(axis=1), axis=0), axis=-1)
     is_known = np.isfinite(lengths).sum(axis=1) >= PROBES_MIN
-    return np.nanmedian(lengths[is_known], axis=1) if is_known.any() else np.zeros(1)
+    accelerations = np.full(len(lengths), np.nan)
+    accelerations[is_known] = np.nanmedian(lengths[is_known], axis=1)
+    return accelerations
+
+
+def _in_steps(values: NDArray[Any], lag: int) -> NDArray[Any]:
+    """Group the values (m, ...) of pairs into whole steps (m // lag, lag, ...)."""
+    step_count = len(values) // lag
+    return values[: step_count * lag].reshape(step_count, lag, *values.shape[1:])
+
+
+def _summarise(values: Float, statistic: Callable[[Float], Any]) -> float:
+    """Return a statistic of the known values, or 0 if there are none."""
+    known = values[~np.isnan(values)]
+    return float(statistic(known)) if len(known) else 0.0

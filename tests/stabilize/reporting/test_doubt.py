@@ -68,6 +68,16 @@ def test_a_minority_of_rough_pairs_does_not_hide_the_shake(rough_fraction, confi
     assert fit_quality(motion_of(match_residual=noise(1.5), error=error), PAIRS).confidence == confidence
 
 
+@pytest.mark.parametrize("rough_fraction", [0.3, 0.4, 0.48])
+def test_the_noise_of_scattered_rough_pairs_is_not_taken_for_shake(rough_fraction):
+    """Most accelerations then include a rough pair, although most pairs are precise."""
+    random = np.random.default_rng(0)
+    error = PX * np.where(random.permutation(PAIRS) < rough_fraction * len(PAIRS), 2, 0.05)
+    fitted_noise = random.normal(size=SHIFT.shape) * error[:, None] / np.sqrt(2)
+    still_camera = motion_of(fitted_noise, match_residual=noise(1.5), error=np.float32(error))
+    assert fit_quality(still_camera, PAIRS).confidence == 0
+
+
 def test_the_correction_fades_out_only_in_the_stretch_that_is_not_confirmed():
     short, pairs = motion_of(), np.arange(480)
     names = "H_next_prev", "mesh", "status", "model", "coverage", "residual", "match_residual"
