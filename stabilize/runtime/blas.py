@@ -31,7 +31,10 @@ def one_blas_thread() -> Iterator[None]:
 
 @cache
 def _thread_pools() -> Any:
-    """Find the libraries once, because that takes milliseconds, and live video asks for every frame."""
+    """Find the libraries once, because that takes milliseconds, and live video asks for every frame.
+
+    SciPy may load its own OpenBLAS later. We only solve banded systems with it.
+    """
     from threadpoolctl import ThreadpoolController
 
     # A build on OpenMP is left alone, because its limit would hold for PyTorch too.

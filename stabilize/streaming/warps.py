@@ -71,6 +71,7 @@ class WarpStream:
             self._held.extend(self._motion.push(view))
         self._arrived += 1
 
+    @one_blas_thread()
     def take(self) -> list[DecidedWarp]:
         """Return the warps that have become ready, in their order."""
         warps: list[DecidedWarp] = []
@@ -83,6 +84,7 @@ class WarpStream:
                 self._release(self._held.popleft())
             warps.append(self._next(self._held))
 
+    @one_blas_thread()
     def finish(self) -> list[DecidedWarp]:
         """Return the warps of all remaining frames."""
         self._held.extend(self._motion.finish() if self._motion else ())
