@@ -40,8 +40,8 @@ from stabilize.runtime.progress import StageProgress
 from stabilize.settings.config import Config
 from stabilize.settings.options.calls import apply_options, takes_options, with_options
 from stabilize.settings.options.keywords import AnalyseOptions, GyroOptions, Options, RenderOptions, SolveOptions
-from stabilize.video.decode.interlace_detection import with_interlacing, with_saved_rate
-from stabilize.video.probe import MediaInfo, probe
+from stabilize.video.decode.interlace_detection import with_saved_rate
+from stabilize.video.probe import MediaInfo
 
 
 @takes_options(Options)
@@ -91,6 +91,8 @@ def stabilize_video(
         OutputError: The target cannot be written, or it exists and `overwrite` is not set.
         MotionError: No motion can be estimated.
         SolveError: No path satisfies the crop limit.
+        InputError: `video` cannot be read.
+        MotionError: Frames are read from `video`, and it is not the analysed one.
         GyroError: `gyro` or the lens profile in the settings cannot be read.
 
     Example:
@@ -237,11 +239,9 @@ def solve(
         raise TypeError("stabilize.gyro_rotation returns (rotation, notes); pass only the rotation as gyro")
     motion = as_motion(motion)
     timeline = motion.timeline
-    info = video if video is None or isinstance(video, MediaInfo) else probe(video)
-    config = apply_options(config, options, lambda _: open_clock(info, timeline))
+    config = apply_options(config, options, lambda _: open_clock(video, timeline))
     parameters = parameters_or_default(parameters)
-    if info is not None:
-        info = with_saved_rate(with_interlacing(info, config.decode), config.decode, motion.timeline)
+    info = None if video is None else with_saved_rate(inspect_video(video, config), config.decode, timeline)
     # The window keeps a subject in view. If the motion has none, the frames are searched for one.
     motion = with_focus(motion, config, info, progress, parameters=parameters)
     _, path = fuse_and_smooth(plan_solve(motion, gyro, config, progress, info, parameters))
