@@ -67,7 +67,7 @@ def match_values(recording: Recording, assumed: Match | None = None) -> Match:
     match = _fit(recording, assumed)
     if not match.sync.accepted:
         return match
-    match = _released_from_wrong_focal(recording, match)
+    match = _refit_focal_length(recording, match)
     return replace(match, notes=(*contradicted_focal(match, recording.focal_px), *match.notes, *recording.notes))
 
 
@@ -78,7 +78,7 @@ def _fit(recording: Recording, assumed: Match | None) -> Match:
     return replace(match, profile=measured_profile(match, recording)) if _is_measured(match) else match
 
 
-def _released_from_wrong_focal(recording: Recording, match: Match) -> Match:
+def _refit_focal_length(recording: Recording, match: Match) -> Match:
     """Fit again from the fitted focal length if it has left the given one. Use that fit if it contradicts the given.
 
     The gain of an estimated OIS absorbs a part of a wrong focal length, so a fit stops about halfway to the true one.

@@ -13,7 +13,7 @@ from stabilize.motion.sources.klt import klt
 from stabilize.motion.sources.picture import FLAT_LEVELS
 
 SHORT_SIDE_MIN_PX = 32  # DIS has a coarsest level of its own that needs some picture
-BACKWARD_SCALE = 2  # The backward flow only checks the forward one, so a quarter of the size suffices, in less time.
+BACKWARD_SCALE = 2  # the finest pyramid level of the backward flow, a quarter of each side; it only checks the other
 
 
 def dis(pair: PicturePair) -> DenseField | PointMatches:

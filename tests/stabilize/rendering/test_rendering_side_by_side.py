@@ -1,4 +1,4 @@
-"""The margin around an input that is smaller than its half of a comparison video."""
+"""The comparison video: its encoding, and the margin around an input that is smaller than its half."""
 
 from pathlib import Path
 
@@ -13,6 +13,7 @@ from stabilize.video.decode.reader import read_frames
 from stabilize.video.metadata.colour import FULL_RANGE, LIMITED_RANGE
 from stabilize.video.pixel_formats import LAYOUTS
 from stabilize.video.probe import probe
+from tests.short_clips import SMALL, write_small
 
 
 @pytest.mark.parametrize("size", [(64, 48), (65, 49)])
@@ -42,3 +43,15 @@ def test_the_margin_is_black_and_transparent(
     (shown,) = read_frames(both)
     assert [plane[0, 0] for plane in shown.planes] == margin
     np.testing.assert_allclose([plane[24, 32] for plane in shown.planes], 200, atol=1)
+
+
+@pytest.mark.parametrize(
+    ("encode", "subme"),
+    [(EncodeConfig(), 1), (EncodeConfig(preset="ultrafast"), 0), (EncodeConfig(preset="medium", bitrate="1M"), 7)],
+    ids=["superfast by default", "a quicker preset stays", "a bit rate keeps its preset"],
+)
+def test_a_comparison_is_encoded_quickly_unless_that_costs_quality(tmp_path, encode, subme):
+    """x264 writes its options into the stream, and each of these presets has another subpixel refinement."""
+    clip = write_small("walk", tmp_path / "walk.mp4", 3, SMALL)
+    write_side_by_side(probe(clip), clip, tmp_path / "both.mp4", encode)
+    assert f" subme={subme} ".encode() in (tmp_path / "both.mp4").read_bytes()
