@@ -3,7 +3,7 @@
 The run and a plain transcode start the threads that they would start on so many cores. No phase can be shorter than
 its CPU time divided by the cores, than its busiest thread, or than the time for which it holds the interpreter lock.
 The projection is the largest of the three, summed over the phases. It ignores waiting and memory bandwidth, in both
-programs. Only the main process's lock is sampled, not those of the helper processes of a video longer than a minute.
+programs. Only the main process's lock is sampled, not those of its helper processes.
 
 Needs Linux and `py-spy`, which samples the lock. Arguments after `--` go to `stabilize run`.
 """

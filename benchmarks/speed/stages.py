@@ -3,6 +3,7 @@
 The decoder's time is subtracted from stages that need decoded frames. Encoders also report file size and PSNR.
 """
 
+import os
 import time
 from collections import deque
 from collections.abc import Callable
@@ -44,6 +45,12 @@ def psnr_db(info: MediaInfo, encoded: Path) -> float:
     return float(np.mean([cv2.PSNR(one.planes[0], other.planes[0]) for one, other in pairs]))
 
 
+def cpu_time_s() -> float:
+    """Return the CPU time of this process and of the helper processes that have ended."""
+    times = os.times()
+    return time.process_time() + times.children_user + times.children_system
+
+
 def measure(*_: object) -> dict[str, float]:
     """Return the median time of each stage for the 1080p clip, without an encoder."""
     rounds = [stage_times_ms(one) for one in measure_stages(ROUNDS)["ours"]]
@@ -70,9 +77,9 @@ def main() -> None:
     info = select_video(args.video, config)
 
     def stage[T](name: str, work: Callable[[], T], includes: str = "") -> T:
-        start = time.process_time()
+        start = cpu_time_s()
         result = work()
-        spent_ms[name] = 1000 * (time.process_time() - start) / info.video.frames - spent_ms[includes]
+        spent_ms[name] = 1000 * (cpu_time_s() - start) / info.video.frames - spent_ms[includes]
         print(f"{name:20}{spent_ms[name]:8.1f}", flush=True)
         return result
 
