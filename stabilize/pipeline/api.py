@@ -91,8 +91,6 @@ def stabilize_video(
         OutputError: The target cannot be written, or it exists and `overwrite` is not set.
         MotionError: No motion can be estimated.
         SolveError: No path satisfies the crop limit.
-        InputError: `video` cannot be read.
-        MotionError: Frames are read from `video`, and it is not the analysed one.
         GyroError: `gyro` or the lens profile in the settings cannot be read.
 
     Example:
@@ -222,6 +220,8 @@ def solve(
 
     Raises:
         SolveError: No path satisfies the crop limit.
+        InputError: `video` cannot be read.
+        MotionError: Frames are read from `video`, and it is not the analysed one.
         UsageError: The solver needs a log that covers more of the video, lens correction is requested for an unknown
             lens, or `tripod` or `lock_at` is given for a motion that was analysed without `tripod`.
         GyroError: The lens profile in the settings is needed and cannot be read.
