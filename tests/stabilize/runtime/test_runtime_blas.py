@@ -17,7 +17,7 @@ def threads(monkeypatch):
     blas._thread_pools.cache_clear()
     pools = ThreadpoolController().select(threading_layer="pthreads")
     if not pools.info():
-        pytest.skip("NumPy has no OpenBLAS with its own threads")
+        pytest.skip("not applicable: NumPy has no OpenBLAS with its own threads")
     before = [pool.num_threads for pool in pools.lib_controllers]
     for pool in pools.lib_controllers:
         pool.set_num_threads(2)
